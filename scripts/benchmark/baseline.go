@@ -3,11 +3,9 @@ package main
 import (
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"sync"
 )
 
@@ -25,17 +23,13 @@ func (s *settings) printBaseline() error {
 	if err != nil {
 		return err
 	}
-	nodes := []*turnoutServer{
-		{bin: old, name: s.baseline},
-		{bin: old, name: s.baseline + " (again: the control)"},
-		{bin: s.turnout, name: "**now**"},
-	}
+	nodes := s.oldAndNew(old)
 	_, stop, err := startAll(w, []server{nodes[0], nodes[1], nodes[2]})
 	if err != nil {
 		return err
 	}
 	defer stop()
-	rounds := max(3*s.rounds, 6) // with fewer, no range is right 19 times out of 20
+	rounds := s.roundsForRatios()
 	costs := make([][]float64, len(nodes))
 	for range rounds {
 		round, err := s.costsAtOnce(nodes, w)
@@ -47,18 +41,27 @@ func (s *settings) printBaseline() error {
 		}
 	}
 	fmt.Printf("### A redirect now and at %s\n\n1,000 links, wrk with 64 keep-alive connections to each node, all at the same time; "+
-		"medians of %d rounds of %d s. Ratios are taken within a round; their ranges hold the true median 19 times out of 20.\n\n", s.baseline, rounds, s.seconds)
+		"medians of %d rounds of %d s. %s\n\n", s.baseline, rounds, s.seconds, ratioNote)
 	t := table{header: []string{"Turnout", "CPU per redirect (spread)", "× " + s.baseline + " (range)"}}
 	ratios := make([]ratio, len(nodes))
 	for i, node := range nodes {
 		ratios[i] = ratioOf(costs[i], costs[0])
 		lowest, highest := spread(costs[i], itself)
 		t.add(node.name, fmt.Sprintf("%.2f µs (%.2f–%.2f)", median(costs[i], itself), lowest, highest),
-			fmt.Sprintf("%.3f (%.3f–%.3f)", ratios[i].median, ratios[i].low, ratios[i].high))
+			ratios[i].String())
 	}
 	t.print()
 	fmt.Printf("A redirect now, beside one at %s: **%s**.\n\n", s.baseline, verdict(ratios[2], ratios[1]))
 	return nil
+}
+
+// oldAndNew returns a node of the program old, another one as the control, and one of today's.
+func (s *settings) oldAndNew(old string) []*turnoutServer {
+	return []*turnoutServer{
+		{bin: old, name: s.baseline},
+		{bin: old, name: s.baseline + " (again: the control)"},
+		{bin: s.turnout, name: "**now**"},
+	}
 }
 
 // costsAtOnce returns the CPU that each node takes for a redirect, in µs. They are measured
@@ -83,22 +86,6 @@ func (s *settings) costsAtOnce(nodes []*turnoutServer, w *workload) ([]float64, 
 		}
 	}
 	return costs, nil
-}
-
-// ratio is what one node takes of what another does.
-type ratio struct{ median, low, high float64 }
-
-// ratioOf compares the costs of two nodes within each round. Each round is above the true
-// median or below it, as a coin falls: that gives the range.
-func ratioOf(of, base []float64) ratio {
-	ratios := make([]float64, len(of))
-	for i := range of {
-		ratios[i] = of[i] / base[i]
-	}
-	slices.Sort(ratios)
-	n := len(ratios)
-	outside := max(0, int((float64(n)-1.96*math.Sqrt(float64(n)))/2)) // on each side
-	return ratio{ratios[n/2], ratios[outside], ratios[n-1-outside]}
 }
 
 // verdict says in words how a ratio differs from that of the control.

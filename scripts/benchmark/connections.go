@@ -40,19 +40,20 @@ func (s *settings) printFresh(title string, secure bool) error {
 	}
 	defer stop()
 	errors := 0
-	err = interleave(servers, results, s.rounds, func(srv server) (measurement, error) {
+	err = interleave(servers, results, s.roundsForRatios(), func(srv server) (measurement, error) {
 		addr := srv.addr()
 		if secure {
 			addr = overTLS(srv)
 		}
-		m, err := measure(srv, l.against(addr, w))
+		m, err := measureAlone(srv, l.against(addr, w))
 		errors += m.Errors
 		return m, err
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Printf("### %s\n\n%d visitors at a time; medians of %d rounds of %d s; %d errors.\n\n", title, freshConns, s.rounds, s.seconds, errors)
+	fmt.Printf("### %s\n\n%d visitors at a time; medians of %d rounds of %d s; %d errors. %s\n\n",
+		title, freshConns, s.roundsForRatios(), s.seconds, errors, ratioNote)
 	printCosts(results)
 	return nil
 }

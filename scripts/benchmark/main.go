@@ -60,6 +60,7 @@ func parts() []part {
 	return []part{
 		{name: "redirects", print: (*settings).printRedirects},
 		{name: "million", print: (*settings).printMillion},
+		{name: "whole", print: (*settings).printWhole},
 		{name: "connections", print: (*settings).printConnections},
 		{name: "tls", print: (*settings).printTLS},
 		{name: "baseline", print: (*settings).printBaseline},
@@ -70,8 +71,8 @@ func parts() []part {
 		{name: "many", print: (*settings).printMany},
 		{name: "growth", print: (*settings).printGrowth},
 		{name: "memory", print: (*settings).printMemory},
+		{name: "import", print: (*settings).printImport},
 		{name: "moving", print: (*settings).printMoving},
-		{name: "whole", asked: true, print: (*settings).printWhole},
 		{name: "tracker", asked: true, print: (*settings).printTracker},
 		{name: "shipping", asked: true, print: (*settings).printShipping},
 	}
@@ -91,15 +92,15 @@ func run() error {
 		names = append(names, p.name)
 	}
 	var s settings
-	only := flag.String("only", "", "`parts` to measure, with commas between: "+strings.Join(names, ", ")+"; without: all but whole, tracker and shipping")
+	only := flag.String("only", "", "`parts` to measure, with commas between: "+strings.Join(names, ", ")+"; without: all but tracker and shipping")
 	growth := flag.String("growth", "1000,10000,100000,1000000", "numbers of links to measure growth at; 10000000 takes 10 GB of memory and minutes")
 	flag.StringVar(&s.bin, "bin", "bin", "`directory` with turnout, load and the peers that are built")
-	flag.IntVar(&s.rounds, "rounds", 5, "rounds over all servers")
+	flag.IntVar(&s.rounds, "rounds", 5, "rounds over all servers; three times as many where the result is a ratio")
 	flag.IntVar(&s.seconds, "seconds", 2, "seconds of load per server and round")
 	flag.DurationVar(&s.sustain, "sustain", time.Minute, "how long the part sustained lasts")
-	flag.IntVar(&s.moving, "moving", 1_000_000, "links that the part moving imports and replaces")
+	flag.IntVar(&s.moving, "moving", 1_000_000, "links that the parts import and moving bring in")
 	flag.IntVar(&s.backlog, "backlog", 2_000_000, "clicks that the part shipping ships to each sink")
-	flag.StringVar(&s.baseline, "baseline", lastRelease, "`commit` that the part baseline compares a redirect with")
+	flag.StringVar(&s.baseline, "baseline", lastRelease, "`commit` that the parts baseline and import compare with")
 	flag.StringVar(&s.charts, "charts", "", "`directory` for charts, as SVG; without: none")
 	flag.Parse()
 	s.turnout, s.loader = filepath.Join(s.bin, "turnout"), filepath.Join(s.bin, "load")

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 )
@@ -38,10 +39,10 @@ func (s *settings) printOpenLoop() error {
 		return err
 	}
 	defer stop()
-	seconds := 4 * s.seconds
+	rounds, seconds := s.roundsForRatios(), 2*s.seconds
 	l := loader{s.loader, []string{"-one-thread", "-visitors", fmt.Sprint(visitors), "-rate", fmt.Sprint(openRate), "-conns", "64", "-duration", fmt.Sprintf("%ds", seconds)}}
 	writes := 0
-	err = interleave(servers, results, max(1, s.rounds/2), func(srv server) (measurement, error) {
+	err = interleave(servers, results, rounds, func(srv server) (measurement, error) {
 		load := l.against(srv.addr(), w)
 		if srv.addr() != turnout.addr() {
 			return measure(srv, load)
@@ -56,14 +57,24 @@ func (s *settings) printOpenLoop() error {
 		if err != nil {
 			return m, err
 		}
-		return m, s.until(turnout.dir, turnout.admin, drained) // the next one has the core to itself
+		if err := s.until(turnout.dir, turnout.admin, drained); err != nil {
+			return m, err
+		}
+		return m, awaitIdle(srv) // the next one has the core to itself
 	})
 	if err != nil {
 		return err
 	}
-	fmt.Printf("### %s redirects/s, open loop, %s links\n\nMedians of %d rounds of %d s; a link was written every %v in Turnout's turns, %d in all.\n\n",
-		thousands(openRate), thousands(openLinks), max(1, s.rounds/2), seconds, openEvery, writes)
+	fmt.Printf("### %s redirects/s, open loop, %s links\n\nMedians of %d rounds of %d s; a link was written every %v in Turnout's turns, %d in all. %s\n\n",
+		thousands(openRate), thousands(openLinks), rounds, seconds, openEvery, writes, ratioNote)
 	printLatencies(results)
+	t := table{header: []string{"server", "p99 × nginx", "p99.9 × nginx"}}
+	base := results[slices.Index(servers, server(nginx))]
+	for _, r := range results {
+		t.add(r.name, r.against(base, func(m measurement) float64 { return m.P99 }).String(),
+			r.against(base, func(m measurement) float64 { return m.P999 }).String())
+	}
+	t.print()
 	return nil
 }
 

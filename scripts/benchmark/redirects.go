@@ -42,11 +42,14 @@ func (s *settings) compare(n int, others ...server) ([]result, error) {
 		return nil, err
 	}
 	defer stop()
-	err = interleave(servers, results, s.rounds, func(srv server) (measurement, error) { return s.measure(srv, w, s.seconds) })
+	err = interleave(servers, results, s.roundsForRatios(), func(srv server) (measurement, error) {
+		return measureAlone(srv, wrk{64, s.seconds}.against(srv, w))
+	})
 	if err != nil {
 		return nil, err
 	}
-	fmt.Printf("### A redirect at %s links\n\nwrk with 64 keep-alive connections and a browser's head; medians of %d rounds of %d s.\n\n", thousands(n), s.rounds, s.seconds)
+	fmt.Printf("### A redirect at %s links\n\nwrk with 64 keep-alive connections and a browser's head; medians of %d rounds of %d s. %s\n\n",
+		thousands(n), s.roundsForRatios(), s.seconds, ratioNote)
 	printCosts(results)
 	printLinks(n, results)
 	return results, nil
@@ -58,12 +61,12 @@ func printCosts(results []result) {
 		{"× nginx, no log", "nginx map, no log"}, {"× nginx, log", "nginx map, buffered"}, {"× the floor", "epoll loop in C"},
 	}
 	t := table{header: []string{"server", "CPU per redirect (spread)", "of which user", "whole machine", "redirects/s"}}
-	var by []float64
+	var by []result
 	for _, base := range bases {
 		for _, r := range results {
 			if strings.HasPrefix(r.name, base.label) {
 				t.header = append(t.header, base.header)
-				by = append(by, median(r.rounds, measurement.cpu))
+				by = append(by, r)
 				break // the control comes later
 			}
 		}
@@ -76,7 +79,7 @@ func printCosts(results []result) {
 			fmt.Sprintf("%.2f µs", median(r.rounds, measurement.userCPU)), fmt.Sprintf("%.2f µs", median(r.rounds, measurement.allCPU)),
 			fmt.Sprintf("%.0f", median(r.rounds, func(m measurement) float64 { return m.perSec }))}
 		for _, base := range by {
-			row = append(row, fmt.Sprintf("%.2f", cpu/base))
+			row = append(row, r.against(base, measurement.cpu).String())
 		}
 		t.rows = append(t.rows, row)
 		if b := median(r.rounds, func(m measurement) float64 { return per(m.beside, m.requests) }); b > 0 {

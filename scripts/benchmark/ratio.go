@@ -1,0 +1,43 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// ratioNote says under a heading how to read the ratios of its table.
+const ratioNote = "Ratios are taken within a round; their ranges hold the true median 19 times out of 20."
+
+// roundsForRatios is how many rounds a part has whose result is a ratio. With fewer than 6, no range is
+// right 19 times out of 20.
+func (s *settings) roundsForRatios() int { return max(3*s.rounds, 6) }
+
+// ratio is what one server takes of what another does.
+type ratio struct{ median, low, high float64 }
+
+// ratioOf compares the costs of two servers within each round. Each round is above the true
+// median or below it, as a coin falls: that gives the range.
+func ratioOf(of, base []float64) ratio {
+	ratios := make([]float64, len(of))
+	for i := range of {
+		ratios[i] = of[i] / base[i]
+	}
+	slices.Sort(ratios)
+	n := len(ratios)
+	outside := max(0, int((float64(n)-1.96*math.Sqrt(float64(n)))/2)) // on each side
+	return ratio{ratios[n/2], ratios[outside], ratios[n-1-outside]}
+}
+
+func (r ratio) String() string { return fmt.Sprintf("%.2f (%.2f–%.2f)", r.median, r.low, r.high) }
+
+// against compares one figure of two results.
+func (r result) against(base result, of func(measurement) float64) ratio {
+	inOrder := func(rounds []measurement) (figures []float64) {
+		for _, m := range rounds {
+			figures = append(figures, of(m))
+		}
+		return figures
+	}
+	return ratioOf(inOrder(r.rounds), inOrder(base.rounds))
+}
