@@ -15,18 +15,18 @@ import (
 )
 
 // A loop answers the plain requests of many connections on one goroutine: it asks the kernel who has
-// sent something, and reads and answers one after the other. When something else comes, or a client
+// sent something, and serves them in batches. When something else comes, or a client
 // does not read its answers, the connection goes on with a goroutine of its own and fasthttp. Nothing
 // in a loop may wait.
 type loop struct {
-	server  *Server
-	epoll   int      // of the connections
-	bell    int      // an epoll file that has only the other one, see ring
-	file    *os.File // of bell, by which Go's poller says when there is something
-	raw     syscall.RawConn
-	silent  bool // the bell
-	events  []unix.EpollEvent
-	buffers *plainBuffers
+	server *Server
+	epoll  int      // of the connections
+	bell   int      // an epoll file that has only the other one, see ring
+	file   *os.File // of bell, by which Go's poller says when there is something
+	raw    syscall.RawConn
+	silent bool // the bell
+	events []unix.EpollEvent
+	batch  *batch
 
 	mu      sync.Mutex // protects:
 	conns   []*conn    // by slot; only the loop takes one out
@@ -37,10 +37,11 @@ type loop struct {
 }
 
 const (
-	// eventsAtOnce is how many connections are served before other goroutines get their turn.
-	eventsAtOnce = 128
-	// turnsAtOnce is how many times that may happen before the loop asks whether to look at the deadlines.
-	turnsAtOnce = 64
+	// eventsAtOnce is how many connections the loop learns of with one system call.
+	eventsAtOnce = 4 * batchSize
+	// servedAtOnce is how many are served before other goroutines get their turn, and the loop checks
+	// the deadlines. Each turn wakes another thread, which costs as much as a redirect.
+	servedAtOnce = 256
 	// crowd is how many visitors must have come without a pause to be too many for one core.
 	crowd = 64
 )
@@ -60,17 +61,17 @@ func (s *Server) serveLoops(l *listener) error {
 	if err != nil {
 		return err
 	}
-	sockets, buffers := l.Listener.(*acceptor), s.newPlainBuffers()
+	sockets, own := l.Listener.(*acceptor), s.newBatch()
 	for next := 0; ; next++ {
 		c, err := l.Accept()
 		if err != nil {
 			return nil // there is no other error than that it is closed
 		}
-		w := buffers
+		b := own
 		if sockets.row > crowd && len(loops) > 1 {
-			w = nil
+			b = nil
 		}
-		loops[next%len(loops)].add(c.(*conn), w)
+		loops[next%len(loops)].add(c.(*conn), b)
 	}
 }
 
@@ -90,7 +91,7 @@ func (s *Server) startLoops() ([]*loop, error) {
 }
 
 func newLoop(s *Server) (*loop, error) {
-	l := &loop{server: s, events: make([]unix.EpollEvent, eventsAtOnce), buffers: s.newPlainBuffers()}
+	l := &loop{server: s, events: make([]unix.EpollEvent, eventsAtOnce), batch: s.newBatch()}
 	var err error
 	if l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
 		return nil, err
@@ -126,12 +127,22 @@ func (l *loop) ring(on bool) {
 }
 
 // add has the loop serve c, which has just been admitted. Most visitors have sent their request by
-// then, and are answered at once, with w: who wants no more never comes to epoll. Without w, the loop
+// then, and are answered at once, in b: those who want no more never get to epoll. Without b, the loop
 // answers them, on a core of its own.
-func (l *loop) add(c *conn, w *plainBuffers) {
+func (l *loop) add(c *conn, b *batch) {
 	c.readWant.Store(c.registry.stamp(time.Now().Add(l.server.options.ReadTimeout)))
 	c.socket.(*socket).hold()
-	if w != nil && !l.serve(c, w, false) {
+	if b == nil {
+		l.watch(c)
+		return
+	}
+	b.receive(l, c, false)
+	b.flush(l)
+}
+
+// watch has the loop wait for what c sends next. From then on, only the loop may use c.
+func (l *loop) watch(c *conn) {
+	if c.socket.(*socket).slot != noSlot {
 		return
 	}
 	if err := l.insert(c); err != nil {
@@ -267,103 +278,34 @@ func (l *loop) closeLate(now time.Time) {
 // serveReady serves those who have sent something. It returns false where that was everybody, so that
 // Go's poller waits for more.
 func (l *loop) serveReady(uintptr) bool {
-	for range turnsAtOnce {
+	for served := 0; served < servedAtOnce; {
 		n := waitForEvents(l.epoll, l.events)
 		l.ring(n < 2)
 		for _, e := range l.events[:n] {
-			// Closed sockets live on in a process that is just being started, and epoll tells of them.
-			if c := l.at(e.Fd); c != nil {
-				l.serve(c, l.buffers, e.Events&^unix.EPOLLIN != 0)
+			if c := l.ready(e.Fd); c != nil {
+				l.batch.receive(l, c, e.Events&^unix.EPOLLIN != 0)
 			}
 		}
+		l.batch.flush(l)
 		if n < 2 {
 			return false
 		}
-		runtime.Gosched()
+		served += n
 	}
+	runtime.Gosched()
 	return true
 }
 
-// serve answers what c has received. ended is whether the client will send nothing more. It reports
-// whether to wait for more; else c is not the loop's any more.
-func (l *loop) serve(c *conn, w *plainBuffers, ended bool) bool {
-	fd := uintptr(c.socket.(*socket).fd)
-	for {
-		n, err := readSocket(fd, w.in)
-		switch {
-		case err == syscall.EAGAIN:
-			return true
-		case err != nil || n == 0:
-			l.end(c, err)
-			return false
-		case !c.begin(): // it was dropped
-			l.close(c)
-			return false
-		}
-		c.received = true
-		if !l.answer(c, w, w.in[:n]) {
-			return false
-		}
-		if !ended && n < len(w.in) {
-			return true // there is rarely more after a short read, and the kernel tells of it
-		}
+// ready returns the connection that an event is for, or nil. Closed sockets live on in a process that is just
+// being started, and epoll tells of them: their slot may be empty, or belong to a connection that is in
+// the batch already, and must not be there twice.
+func (l *loop) ready(slot int32) *conn {
+	c := l.at(slot)
+	if c == nil || c.state.Load() != connAsking {
+		return c
 	}
-}
-
-// answer answers the plain requests that b begins with, and reports what serve does.
-func (l *loop) answer(c *conn, w *plainBuffers, b []byte) bool {
-	s, fd := l.server, uintptr(c.socket.(*socket).fd)
-	w.out, w.last = w.out[:0], false
-	if cap(w.out) > maxScratch {
-		w.out = nil // many requests came at once
-	}
-	var now time.Time
-	var err error
-	for plain := true; plain && len(b) > 0 && !w.last && err == nil && len(w.out) == 0; { // once for each sendAt bytes of answers
-		for len(b) > 0 && !w.last && len(w.out) < sendAt {
-			now = time.Now()
-			size := s.answerPlain(c, w, b, now, c.served == maxRequestsPerConn-1)
-			if size == 0 {
-				plain = false
-				break
-			}
-			c.served++
-			b = b[size:]
-		}
-		err = w.send(fd)
-	}
-	if w.broken {
-		defer func() { *w = *s.newPlainBuffers() }()
-	}
-	switch {
-	case err != nil, w.last && len(w.out) == 0:
-		l.close(c)
-		return false
-	case len(w.out) > 0 || len(b) > 0:
-		l.leave(c, now, w.out, b, w.last)
-		return false
-	}
-	c.readWant.Store(c.registry.stamp(now.Add(s.options.IdleTimeout)))
-	c.lastGot.Store(c.registry.stamp(now))
-	c.state.Store(connWaiting)
-	if c.registry.last.Load() != 0 { // the server is stopping
-		l.close(c)
-		return false
-	}
-	return true
-}
-
-// send writes as much of the answers as the socket takes. The others stay in w.out.
-func (w *plainBuffers) send(fd uintptr) error {
-	if len(w.out) == 0 {
-		return nil
-	}
-	n, err := writeSocket(fd, w.out)
-	if err != nil && err != syscall.EAGAIN {
-		return err
-	}
-	w.out = w.out[:copy(w.out, w.out[n:])]
-	return nil
+	l.batch.flush(l)
+	return l.at(slot)
 }
 
 // leave has a goroutine of its own serve c. It writes what is left of the answers, out, first, and then

@@ -8,22 +8,12 @@ import (
 // answered by another, in a loop that serves many connections. Requests that are not plain are left to
 // fasthttp, and so is the rest of their connection.
 
-// plainBuffers are the memory in which a loop answers the requests of one read.
+// plainBuffers are the memory in which a loop answers requests.
 type plainBuffers struct {
 	request
-	in, out []byte
-	last    bool // no answer may follow on this connection
-	broken  bool // by a panic: it must not be used again
-}
-
-// sendAt is how many bytes of answers are sent before more are made, where many
-// requests came at once.
-const sendAt = 16 << 10
-
-func (s *Server) newPlainBuffers() *plainBuffers {
-	w := &plainBuffers{in: make([]byte, s.options.ReadBufferSize)}
-	w.looped = true
-	return w
+	out    []byte
+	last   bool // no answer may follow on this connection
+	broken bool // by a panic: it must not be used again
 }
 
 // answerPlain appends the answer to the request that b begins with to w.out, and returns the size

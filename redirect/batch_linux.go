@@ -1,0 +1,160 @@
+package redirect
+
+import (
+	"syscall"
+	"time"
+)
+
+// A batch serves several connections in three passes: it reads all, answers all, and sends all. A system
+// call pushes our code and data out of the processor's caches, and we push out the kernel's, so each
+// pass is cheaper for being done in one go. Nobody waits for a batch to fill: it has those who were
+// there when the loop looked. A batch belongs to one goroutine.
+type batch struct {
+	plainBuffers
+	server    *Server
+	in        []byte // what was received, one connection's after the other; there is always room for one more read
+	exchanges []exchange
+}
+
+// An exchange is one connection's part of a batch.
+type exchange struct {
+	conn  *conn
+	in    []byte // received, and not answered
+	out   []byte // answered, and not sent
+	ended bool   // the client will send nothing more
+	more  bool   // the socket may have more than what was read
+	odd   bool   // in begins with a request that is for fasthttp
+	last  bool   // no answer may follow out
+}
+
+const (
+	// batchSize is how many connections a batch has at most. The first one's answer waits for the others
+	// to be read and answered: some 0.1 ms.
+	batchSize = 32
+	// batchBytes is how much may have been received before a batch is full.
+	batchBytes = 32 << 10
+	// sendAt is how many bytes of answers a connection is sent before more are made, where many
+	// requests came at once.
+	sendAt = 16 << 10
+)
+
+func (s *Server) newBatch() *batch {
+	b := &batch{server: s, in: make([]byte, 0, batchBytes+2*s.options.ReadBufferSize), exchanges: make([]exchange, 0, batchSize)}
+	b.looped = true
+	return b
+}
+
+// receive reads what c has sent, to be answered by the next flush. ended is whether the client will send
+// nothing more.
+func (b *batch) receive(l *loop, c *conn, ended bool) {
+	if len(b.exchanges) == batchSize || len(b.in) > batchBytes {
+		b.flush(l)
+	}
+	e := exchange{conn: c, ended: ended}
+	if b.read(l, &e) {
+		b.in = b.in[:len(b.in)+len(e.in)]
+		b.exchanges = append(b.exchanges, e)
+	}
+}
+
+// read reads into the free part of b.in, and reports whether there is something to answer. If not, the
+// connection is waited for, or closed.
+func (b *batch) read(l *loop, e *exchange) bool {
+	c, room := e.conn, b.in[len(b.in):][:b.server.options.ReadBufferSize]
+	n, err := readSocket(uintptr(c.socket.(*socket).fd), room)
+	switch {
+	case err == syscall.EAGAIN:
+		l.watch(c)
+	case err != nil || n == 0:
+		l.end(c, err)
+	case !c.begin(): // it was dropped
+		l.close(c)
+	default:
+		c.received = true
+		// There is rarely more after a short read, and the kernel tells of it.
+		e.in, e.more = room[:n], e.ended || n == len(room)
+		return true
+	}
+	return false
+}
+
+// flush answers all that was received.
+func (b *batch) flush(l *loop) {
+	if len(b.exchanges) == 0 {
+		return
+	}
+	now := time.Now()
+	for i := range b.exchanges {
+		b.answer(&b.exchanges[i], now)
+	}
+	more := b.exchanges[:0]
+	for _, e := range b.exchanges {
+		if b.send(l, &e, now) {
+			more = append(more, e)
+		}
+	}
+	for _, e := range more { // few have more to answer or to read, and are served one by one
+		for len(e.in) > 0 || b.read(l, &e) {
+			b.out, now = b.out[:0], time.Now()
+			if b.answer(&e, now); !b.send(l, &e, now) {
+				break
+			}
+		}
+	}
+	clear(b.exchanges)
+	b.exchanges, b.in, b.out = b.exchanges[:0], b.in[:0], b.out[:0]
+	if cap(b.out) > maxScratch {
+		b.out = nil // many requests came at once
+	}
+}
+
+// answer answers the plain requests that e.in begins with, up to sendAt bytes.
+func (b *batch) answer(e *exchange, now time.Time) {
+	c, start := e.conn, len(b.out)
+	for b.last = false; len(e.in) > 0 && !b.last && len(b.out)-start < sendAt; c.served++ {
+		size := b.server.answerPlain(c, &b.plainBuffers, e.in, now, c.served == maxRequestsPerConn-1)
+		if e.odd = size == 0; e.odd {
+			break
+		}
+		e.in = e.in[size:]
+	}
+	e.out, e.last = b.out[start:], b.last
+	if b.broken {
+		b.plainBuffers = plainBuffers{out: b.out}
+		b.looped = true
+	}
+}
+
+// send writes the answers, and reports whether there is more to answer or to read right now. If not, the
+// connection is waited for, closed, or left to a goroutine.
+func (b *batch) send(l *loop, e *exchange, now time.Time) bool {
+	c := e.conn
+	var err error
+	if len(e.out) > 0 {
+		var n int
+		n, err = writeSocket(uintptr(c.socket.(*socket).fd), e.out)
+		e.out = e.out[n:]
+	}
+	switch {
+	case err != nil && err != syscall.EAGAIN, e.last && len(e.out) == 0:
+		l.close(c)
+		return false
+	case len(e.out) > 0 || e.odd:
+		l.leave(c, now, e.out, e.in, e.last)
+		return false
+	case len(e.in) > 0:
+		return true
+	}
+	c.readWant.Store(c.registry.stamp(now.Add(b.server.options.IdleTimeout)))
+	c.lastGot.Store(c.registry.stamp(now))
+	c.state.Store(connWaiting)
+	switch {
+	case c.registry.last.Load() != 0: // the server is stopping
+		l.close(c)
+	case e.more:
+		return true
+	default:
+		l.watch(c)
+	}
+	return false
+}

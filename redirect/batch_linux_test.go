@@ -1,0 +1,122 @@
+package redirect_test
+
+import (
+	"fmt"
+	"net"
+	"runtime"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"turnout/raftstore/table"
+	"turnout/redirect"
+)
+
+// startHeld starts a server with one loop. hold keeps that loop busy while send runs, so that all that is sent
+// meanwhile is there at once.
+func startHeld(t *testing.T) (n *node, hold func(send func())) {
+	procs := runtime.GOMAXPROCS(1)
+	t.Cleanup(func() { runtime.GOMAXPROCS(procs) })
+	n = &node{t: t, table: table.New(), log: &memoryLog{}}
+	n.put(to("a", "https://t.example/{query.q}?"+strings.Repeat("x", 300)))
+	n.put(to("hold", "https://t.example/"))
+	asked, release := make(chan struct{}), make(chan struct{})
+	n.startWith(redirect.Options{}, lookupFunc(func(host, path []byte, m *table.Match) bool {
+		switch string(path) {
+		case "/hold":
+			asked <- struct{}{}
+			<-release
+		case "/panic":
+			panic("planted")
+		}
+		return n.table.Find(host, path, m)
+	}), n.log)
+	holder := n.known()
+	return n, func(send func()) {
+		holder.send(request("GET", "/hold"))
+		<-asked
+		send()
+		release <- struct{}{}
+		holder.head()
+	}
+}
+
+// known returns a connection that a loop waits for.
+func (n *node) known() *client {
+	c := n.dial()
+	for range 2 { // the first may be answered by who accepts it
+		c.send(request("GET", "/a")).head()
+	}
+	return c
+}
+
+// TestBatchKeepsVisitorsApart: each gets their own answers, in order, whatever the others in the batch do.
+func TestBatchKeepsVisitorsApart(t *testing.T) {
+	n, hold := startHeld(t)
+	const visitors = 70 // more than two batches
+	var clients [visitors]*client
+	for i := range clients {
+		clients[i] = n.known()
+	}
+	requests := func(visitor int) int { return []int{1, 150, 2, 60, 1}[visitor%5] } // 60 have more answers than are sent at once
+	hold(func() {
+		for i, c := range clients {
+			var all strings.Builder
+			for k := range requests(i) {
+				all.WriteString(request("GET", fmt.Sprintf("/a?q=%d-%d", i, k)))
+			}
+			switch i % 7 {
+			case 1:
+				all.WriteString(request("HEAD", "/a?q=odd"))
+			case 2:
+				all.WriteString(request("GET", "/panic"))
+			}
+			if c.send(all.String()); i%3 == 0 {
+				if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	})
+	for i, c := range clients {
+		var want []string
+		for k := range requests(i) {
+			want = append(want, fmt.Sprintf("\r\nLocation: https://t.example/%d-%d?", i, k))
+		}
+		switch i % 7 {
+		case 1:
+			want = append(want, "\r\nLocation: https://t.example/odd?")
+		case 2:
+			want = append(want, "HTTP/1.1 500 ")
+		}
+		for _, want := range want {
+			if head := c.head(); !strings.Contains(head, want) {
+				t.Fatalf("visitor %d gets %.150q, want %q in it", i, head, want)
+			}
+		}
+		if i%3 == 0 {
+			c.closed()
+		}
+	}
+}
+
+// TestTwoEventsForOneSlot: a closed socket that lives on in another process makes an event for the visitor who
+// has its slot now.
+func TestTwoEventsForOneSlot(t *testing.T) {
+	n, hold := startHeld(t)
+	gone := n.known()
+	defer unix.Close(duplicate(t, gone))
+	gone.send(request("GET", "/a", "Connection: close")).head()
+	eventually(t, "it is closed", func() bool { return n.metric("turnout_redirect_open_connections") == 1 })
+	heir := n.known()
+	hold(func() {
+		gone.Close()
+		if err := heir.send(request("GET", "/a?q=heir")).Conn.(*net.TCPConn).CloseWrite(); err != nil {
+			t.Fatal(err)
+		}
+	})
+	if head := heir.head(); !strings.Contains(head, "https://t.example/heir?") {
+		t.Errorf("the visitor gets %q", head)
+	}
+}
