@@ -53,9 +53,10 @@ func (h *headers) read(raw []byte, country string) bool {
 			continue // the end, or what continues a field
 		}
 		h.odd = h.odd || line[end-1] != '\r'
+		var lower [32]byte // longer names are not among those that set knows
 		colon := 0
-		for colon < len(line) && tokenBytes[line[colon]] {
-			colon++
+		for ; colon < len(line) && tokenBytes[line[colon]] != 0; colon++ {
+			lower[colon%len(lower)] = tokenBytes[line[colon]]
 		}
 		if colon == 0 || colon == len(line) || line[colon] != ':' {
 			return false
@@ -63,73 +64,56 @@ func (h *headers) read(raw []byte, country string) bool {
 		if colon == len(country) && equalFold(line[:colon], country) {
 			h.country = trim(line[colon+1:])
 		}
-		switch line[0] | 0x20 {
-		case 'a', 'c', 'e', 'f', 'h', 'p', 'r', 's', 't', 'u', 'x':
-			h.set(line[:colon], trim(line[colon+1:]))
+		if colon <= len(lower) {
+			h.set(lower[:colon], line[colon+1:])
 		}
 	}
 	return true
 }
 
-// tokenBytes are the bytes of a field's name, by RFC 9110. Another reader of the
-// stream may make something else of a name that has others, and of what follows.
-var tokenBytes = func() (t [256]bool) {
-	for _, c := range []byte("!#$%&'*+-.^_`|~0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ") {
-		t[c] = true
+// tokenBytes are the bytes of a field's name, by RFC 9110, in lower case; 0: it may not have this one.
+// Another reader of the stream may make something else of a name that has others, and of what follows.
+var tokenBytes = func() (t [256]byte) {
+	for _, c := range []byte("!#$%&'*+-.^_`|~0123456789") {
+		t[c] = c
+	}
+	for c := byte('a'); c <= 'z'; c++ {
+		t[c], t[c-'a'+'A'] = c, c
 	}
 	return t
 }()
 
-// set takes one field. The length tells most names apart.
+// set takes one field, whose name is in lower case.
 func (h *headers) set(name, value []byte) {
-	switch len(name) {
-	case len("host"):
-		if equalFold(name, "host") {
-			h.host = value
-			h.hosts++
-		}
-	case len("sec-fetch-mode"): // and -site, -dest, -user, content-length
-		h.secFetch = h.secFetch || equalFold(name[:len("sec-fetch-")], "sec-fetch-")
-		h.odd = h.odd || equalFold(name, "content-length")
-	case len("x-moz"), len("x-purpose"), len("sec-purpose"): // and sec-ch-ua, forwarded
-		switch {
-		case equalFold(name, "sec-ch-ua"):
-			h.hints = true
-		case equalFold(name, "forwarded"):
-			h.relayed = true
-		case equalFold(name, "sec-purpose"), equalFold(name, "x-purpose"), equalFold(name, "x-moz"):
-			h.prefetch = h.prefetch || visitor.Prefetching(value)
-		}
-	case len("referer"):
-		switch {
-		case equalFold(name, "referer"):
-			h.referrer = value
-		case equalFold(name, "sec-gpc"):
-			h.gpc = string(value) == "1"
-		case equalFold(name, "purpose"):
-			h.prefetch = h.prefetch || visitor.Prefetching(value)
-		case equalFold(name, "trailer"):
-			h.odd = true
-		}
-	case len("user-agent"):
-		switch {
-		case equalFold(name, "user-agent"):
-			h.userAgent = value
-		case equalFold(name, "connection"):
-			h.closing = h.closing || hasToken(value, "close")
-		}
-	case len("accept-language"):
-		switch {
-		case equalFold(name, "accept-language"):
-			h.acceptLanguage = value
-		case equalFold(name, "x-forwarded-for"):
-			h.forwarded = append(h.forwarded, value)
-			h.relayed = true
-		}
-	case len("expect"):
-		h.odd = h.odd || equalFold(name, "expect")
-	case len("transfer-encoding"):
-		h.encoded = h.encoded || equalFold(name, "transfer-encoding")
+	switch string(name) {
+	case "host":
+		h.host = trim(value)
+		h.hosts++
+	case "user-agent":
+		h.userAgent = trim(value)
+	case "referer":
+		h.referrer = trim(value)
+	case "accept-language":
+		h.acceptLanguage = trim(value)
+	case "connection":
+		h.closing = h.closing || hasToken(value, "close")
+	case "x-forwarded-for":
+		h.forwarded = append(h.forwarded, trim(value))
+		h.relayed = true
+	case "forwarded":
+		h.relayed = true
+	case "sec-ch-ua":
+		h.hints = true
+	case "sec-gpc":
+		h.gpc = string(trim(value)) == "1"
+	case "sec-purpose", "purpose", "x-purpose", "x-moz":
+		h.prefetch = h.prefetch || visitor.Prefetching(trim(value))
+	case "content-length", "trailer", "expect":
+		h.odd = true
+	case "transfer-encoding":
+		h.encoded = true
+	default: // Sec-Fetch-Mode, -Site, -Dest and -User
+		h.secFetch = h.secFetch || len(name) == len("sec-fetch-mode") && string(name[:len("sec-fetch-")]) == "sec-fetch-"
 	}
 }
 

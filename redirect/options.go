@@ -211,7 +211,7 @@ func orDefault[T comparable](v, def T) T {
 // isFieldName reports whether s is empty or could name a header field.
 func isFieldName(s string) bool {
 	for i := range len(s) {
-		if !tokenBytes[s[i]] {
+		if tokenBytes[s[i]] == 0 {
 			return false
 		}
 	}

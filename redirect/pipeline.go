@@ -143,6 +143,9 @@ func (s *Server) judge(r *request) {
 	}
 	j := &r.judgement
 	r.describeVisit()
+	if r.dryRun != nil || s.options.Fraud.ReadsReferrers() { // a dry run may bring its own policy
+		r.visit.ReferrerHost = r.referrer()
+	}
 	if r.dryRun != nil {
 		r.visit.Now = s.clock() // there are no counts of other times
 		r.dryRun.findings = s.options.Fraud.Peek(&r.visit, r.dryRun.Fraud, r.dryRun.HideBans, j)
@@ -177,7 +180,6 @@ func (r *request) describeVisit() {
 		Kind:           r.click.Kind,
 		Agent:          r.agent,
 		UserAgent:      r.headers.userAgent,
-		ReferrerHost:   r.referrer(),
 		Query:          r.target.query,
 		ASN:            r.place.ASN,
 		AcceptLanguage: len(r.headers.acceptLanguage) > 0,

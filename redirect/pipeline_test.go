@@ -83,6 +83,21 @@ func judges(t testing.TB, change ...func(*policy.Fraud)) *fraud.Engine {
 	return e
 }
 
+// TestReferrersOfThePolicy: the referrer is read only while the policy has a list, and at once when it gets one.
+func TestReferrersOfThePolicy(t *testing.T) {
+	engine := judges(t)
+	n := start(t, redirect.Options{Fraud: engine}, to("a", "https://t.example/"))
+	for index, referrers := range [][]string{nil, {"spam.example"}} {
+		p := policy.Default()
+		p.Referrers = referrers
+		engine.SetPolicy(&p, uint64(2+index))
+		n.get("/a", "Referer: https://WWW.Spam.example/post")
+		if c := n.one(); slices.Contains(c.Reasons, "referrer") != (referrers != nil) {
+			t.Errorf("with the referrers %q, the reasons are %q", referrers, c.Reasons)
+		}
+	}
+}
+
 // known is where the visitor of the cases is.
 var known = atlas{netip.MustParseAddr("203.0.113.7"): {Country: "DE", Region: "BY", City: "Munich", ASN: 64500}}
 

@@ -63,6 +63,9 @@ func (e *Engine) SetPolicy(p *policy.Fraud, index uint64) {
 // PolicyIndex returns the index of the policy in force.
 func (e *Engine) PolicyIndex() uint64 { return e.program.Load().index }
 
+// ReadsReferrers reports whether the policy in force has any use for [Visit.ReferrerHost].
+func (e *Engine) ReadsReferrers() bool { return len(e.program.Load().referrers) > 0 }
+
 // SetKey gives the engine the cluster's key. Only nodes with the same key can add up
 // their counts. With a new key, counts begin anew.
 func (e *Engine) SetKey(key [16]byte) {

@@ -38,13 +38,8 @@ func (m *metrics) init() {
 func (m *metrics) count(v *Visit, r *reading, j *Judgement) {
 	s := &m.shards[v.Now.Nanosecond()>>10%shards]
 	s.verdicts[j.Verdict].Add(1)
-	if r.speaks == 0 {
-		return
-	}
-	for c := range policy.Codes {
-		if r.speaks.Has(c) {
-			s.reasons[c].Add(1)
-		}
+	for c := range r.speaks.all() {
+		s.reasons[c].Add(1)
 	}
 }
 

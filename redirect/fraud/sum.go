@@ -20,13 +20,10 @@ func (p *program) score(speaks Set, crowd bool) int {
 		shared = crowdSignals
 	}
 	others, together, most := 0, 0, 0
-	for c := range policy.Codes {
-		points := p.policy.Signals[c].Points
-		switch {
-		case !speaks.Has(c):
-		case shared.Has(c):
+	for c := range speaks.all() {
+		if points := p.policy.Signals[c].Points; shared.Has(c) {
 			together, most = together+points, max(most, points)
-		default:
+		} else {
 			others += points
 		}
 	}
@@ -39,11 +36,9 @@ func (p *program) sum(r *reading, j *Judgement) {
 	j.Action, j.Target = policy.Flag, nil
 	n := 0
 	if r.speaks != 0 {
-		for c := range policy.Codes {
-			if r.speaks.Has(c) {
-				j.words[n] = c.String()
-				n++
-			}
+		for c := range r.speaks.all() {
+			j.words[n] = c.String()
+			n++
 		}
 		j.Score = p.score(r.speaks, r.crowd)
 	}

@@ -1,6 +1,8 @@
 package fraud
 
 import (
+	"iter"
+	"math/bits"
 	"net/netip"
 	"time"
 
@@ -79,6 +81,14 @@ func SetOf(codes ...policy.Code) (s Set) {
 
 // Has reports whether c is in s.
 func (s Set) Has(c policy.Code) bool { return s&(1<<c) != 0 }
+
+// all returns the codes in s, in order.
+func (s Set) all() iter.Seq[policy.Code] {
+	return func(yield func(policy.Code) bool) {
+		for ; s != 0 && yield(policy.Code(bits.TrailingZeros32(uint32(s)))); s &= s - 1 {
+		}
+	}
+}
 
 // A reading is which signals speak against a visit, and what was counted.
 type reading struct {
