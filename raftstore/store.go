@@ -383,6 +383,9 @@ func (s *Store) FindNear(host, path []byte, m *table.Match) bool {
 // File returns the text that a host has at a path, see [table.Table.File].
 func (s *Store) File(host, path []byte) string { return s.table.Load().File(host, path) }
 
+// Expect gets ready for calls of Find, see [table.Table.Expect].
+func (s *Store) Expect(guesses []table.Guess) { s.table.Load().Expect(guesses) }
+
 // Find looks up the link for a host and a path, see [table.Table.Find]. It touches
 // memory only.
 func (s *Store) Find(host, path []byte, m *table.Match) bool {

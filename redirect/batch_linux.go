@@ -3,6 +3,8 @@ package redirect
 import (
 	"syscall"
 	"time"
+
+	"turnout/raftstore/table"
 )
 
 // A batch serves several connections in three passes: it reads all, answers all, and sends all. A system
@@ -14,6 +16,7 @@ type batch struct {
 	server    *Server
 	in        []byte // what was received, one connection's after the other; there is always room for one more read
 	exchanges []exchange
+	guesses   [batchSize]table.Guess
 }
 
 // An exchange is one connection's part of a batch.
@@ -30,7 +33,7 @@ type exchange struct {
 const (
 	// batchSize is how many connections a batch has at most. The first one's answer waits for the others
 	// to be read and answered: some 0.1 ms.
-	batchSize = 32
+	batchSize = table.MaxGuesses
 	// batchBytes is how much may have been received before a batch is full.
 	batchBytes = 32 << 10
 	// sendAt is how many bytes of answers a connection is sent before more are made, where many
@@ -83,6 +86,7 @@ func (b *batch) flush(l *loop) {
 	if len(b.exchanges) == 0 {
 		return
 	}
+	b.expect()
 	now := time.Now()
 	for i := range b.exchanges {
 		b.answer(&b.exchanges[i], now)
@@ -106,6 +110,18 @@ func (b *batch) flush(l *loop) {
 	if cap(b.out) > maxScratch {
 		b.out = nil // many requests came at once
 	}
+}
+
+// expect has the links of all requests loaded together.
+func (b *batch) expect() {
+	if len(b.exchanges) == 1 {
+		return // there is nothing to do meanwhile
+	}
+	guesses := b.guesses[:len(b.exchanges)]
+	for i := range guesses {
+		guesses[i] = guess(b.exchanges[i].in)
+	}
+	b.server.lookup.Expect(guesses)
 }
 
 // answer answers the plain requests that e.in begins with, up to sendAt bytes.

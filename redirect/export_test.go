@@ -59,5 +59,8 @@ func AskedTarget(target, host []byte) []byte {
 // AppendHash is appendHash.
 var AppendHash = appendHash
 
+// Guess is guess.
+var Guess = guess
+
 // CountControls is countControls.
 var CountControls = countControls

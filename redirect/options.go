@@ -22,6 +22,9 @@ type Lookup interface {
 	// then sets m.Settings all the same.
 	Find(host, path []byte, m *table.Match) bool
 
+	// Expect is told what Find will probably be asked next, and may get ready for it.
+	Expect(guesses []table.Guess)
+
 	// FindNear sets m to the link that was probably meant by a path that leads nowhere, or
 	// reports that there is none.
 	FindNear(host, path []byte, m *table.Match) bool

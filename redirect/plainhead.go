@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
+
+	"turnout/raftstore/table"
 )
 
 // How the first line of a plain request begins and ends. They are never written to.
 var (
 	getSlash   = []byte("GET /")
 	versionEnd = []byte(" HTTP/1.1\r\n")
+	hostField  = []byte("Host: ")
 )
 
 // parseHead reads the plain request that b begins with, and returns the size of its head, or 0 if
@@ -38,6 +41,24 @@ func (w *plainBuffers) parseHead(b []byte, country string) (size int) {
 		return 0
 	}
 	return size
+}
+
+// guess returns what the request that b begins with asks for, if it is written as browsers do. It checks
+// nothing, so it's only good for a hint.
+func guess(b []byte) (g table.Guess) {
+	end := bytes.IndexByte(b, '\r')
+	if end < len(getSlash)+len(versionEnd)-len("\r\n") {
+		return g
+	}
+	g.Path = b[len("GET ") : end+len("\r\n")-len(versionEnd)]
+	if query := bytes.IndexByte(g.Path, '?'); query >= 0 {
+		g.Path = g.Path[:query]
+	}
+	if at := bytes.Index(b[end:], hostField); at >= 0 {
+		g.Host = b[end+at+len(hostField):]
+		g.Host = g.Host[:max(0, bytes.IndexByte(g.Host, '\r'))]
+	}
+	return g
 }
 
 // hasAuthority reports whether a target that begins with a slash could be taken for an

@@ -28,6 +28,7 @@ func FuzzPlainHead(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
+		redirect.Guess(b) // which gets any bytes, and nobody recovers from its panic
 		size, target, host, agent := redirect.PlainHead(b)
 		if size == 0 {
 			return
@@ -49,6 +50,20 @@ func FuzzPlainHead(f *testing.F) {
 			t.Fatalf("%q names the agent %q, and by fasthttp %q", b[:size], agent, head.UserAgent())
 		}
 	})
+}
+
+func TestGuess(t *testing.T) {
+	for head, want := range map[string]string{
+		"GET /go/a HTTP/1.1\r\nHost: go.example.com\r\n\r\n":        "go.example.com/go/a",
+		"GET /go/a?b=/c HTTP/1.1\r\nAccept: */*\r\nHost: h\r\n\r\n": "h/go/a",
+		"GET / HTTP/1.1\r\nHost: cut":                               "/",
+		"GET /\r\n":                                                 "",
+		"":                                                          "",
+	} {
+		if g := redirect.Guess([]byte(head)); string(g.Host)+string(g.Path) != want {
+			t.Errorf("%q is taken for %q and %q, want %q", head, g.Host, g.Path, want)
+		}
+	}
 }
 
 func TestControlsAreCounted(t *testing.T) {

@@ -47,6 +47,7 @@ func target(k link.Key, revision uint64) string {
 // link, and whole.
 func askFor(tb *table.Table, k link.Key, m *table.Match) (ok bool, err error) {
 	host, path := strings.Replace(k.Domain, "*", "any", 1), "/"+strings.TrimSuffix(k.Slug, "*")
+	tb.Expect([]table.Guess{{Host: []byte(host), Path: []byte(path)}, {}, {Host: []byte(path), Path: []byte(host)}})
 	if !tb.Find([]byte(host), []byte(path), m) {
 		return false, nil
 	}

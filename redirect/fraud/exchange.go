@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"unsafe"
 
 	"turnout/raftstore/policy"
+	"turnout/raftstore/prefetch"
 )
 
 // MaxExport is the most that Export appends, in bytes.
@@ -48,9 +50,17 @@ type item struct {
 	key, code, times, partners atomic.Uint64
 }
 
+// home returns where a key is looked for first.
+func (o *outbox) home(c policy.Code, key uint64) uint64 { return key ^ uint64(c)*0x9e3779b97f4a7c15 }
+
+// expect loads the item of a key that is about to be added, as [growing.expect] does.
+func (o *outbox) expect(c policy.Code, key uint64) {
+	prefetch.Line(unsafe.Pointer(&o.items[o.home(c, key)%outboxSize]))
+}
+
 // add notes that a key came n times more. Where there is no room, that stays here.
 func (o *outbox) add(c policy.Code, key, n, partners uint64) {
-	at := key ^ uint64(c)*0x9e3779b97f4a7c15
+	at := o.home(c, key)
 	for i := range uint64(outboxProbe) {
 		it := &o.items[(at+i)%outboxSize]
 		have := it.key.Load()

@@ -177,6 +177,8 @@ func (e *Engine) counts(p *program, v *Visit, k *keys, r *reading, count bool) {
 	linked, churned := often > p.from[policy.RateIPLink], k.clicked && often > p.from[policy.UAChurn]
 	if linked {
 		p.rate[policy.RateIPLink].expect(k.ipLink)
+		e.outbox.expect(policy.RateIPLink, k.ipLink) // other nodes may want to hear of so busy an address
+		e.outbox.expect(policy.Duplicate, k.click)
 	}
 	if churned {
 		p.agents.expect(k.ip)

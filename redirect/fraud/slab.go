@@ -4,6 +4,9 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
+	"unsafe"
+
+	"turnout/raftstore/prefetch"
 )
 
 // A line is what one fetch from memory brings. All slots that a key may be in are in
@@ -77,6 +80,6 @@ func (g *growing) push(s *slab, sec uint32) {
 // the other.
 func (g *growing) expect(key uint64) {
 	for s := g.now.Load(); s != nil; s = s.prev.Load() {
-		prefetch(s.line(key))
+		prefetch.Line(unsafe.Pointer(s.line(key)))
 	}
 }

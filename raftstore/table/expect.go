@@ -1,0 +1,75 @@
+package table
+
+import (
+	"bytes"
+	"sync/atomic"
+	"unsafe"
+
+	"turnout/raftstore/link"
+	"turnout/raftstore/prefetch"
+)
+
+// A Guess is what a request probably asks for: a host, and a path with its leading slash.
+type Guess struct{ Host, Path []byte }
+
+// MaxGuesses is how many guesses Expect looks at.
+const MaxGuesses = 32
+
+// Expect loads the exact links of several requests into the processor's cache, so that Find doesn't wait
+// for memory. Find needs a slot and then a record, and would wait for each in turn; here all slots are under way
+// together, and then all records. Any bytes will do: a wrong guess only loads the wrong memory.
+// It is safe for concurrent use, as Find is.
+func (t *Table) Expect(guesses []Guess) {
+	var places [MaxGuesses]struct {
+		shard *shard
+		hash  uint32
+	}
+	var host []byte
+	var d *domain
+	n := 0
+	for i, g := range guesses[:min(len(guesses), MaxGuesses)] {
+		if i == 0 || !bytes.Equal(g.Host, host) {
+			host, d = g.Host, t.firstCandidate(g.Host)
+		}
+		if d == nil || len(g.Path) < 2 || len(g.Path) > 1+link.MaxSlug {
+			continue
+		}
+		at, hash := t.place(key{domain: d.id}, g.Path[1:])
+		if s := t.shards[at].Load(); s != nil {
+			prefetch.Line(unsafe.Pointer(&s.slots[s.home(hash)]))
+			places[n].shard, places[n].hash = s, hash
+			n++
+		}
+	}
+	for _, p := range places[:n] {
+		p.shard.expect(p.hash)
+	}
+}
+
+// firstCandidate returns the domain in which Find begins for a host, or nil.
+func (t *Table) firstCandidate(host []byte) *domain {
+	for level := levelHost; level <= levelAny; level++ {
+		if d, _ := t.candidate(level, host); d != nil {
+			return d
+		}
+	}
+	return nil
+}
+
+// expect loads the beginning of the first record with this hash: all of it, for most links.
+func (s *shard) expect(hash uint32) {
+	const line = 64
+	for i := s.home(hash); ; i = s.next(i) {
+		v := atomic.LoadUint64(&s.slots[i])
+		if v == empty {
+			return
+		}
+		if uint32(v>>32) == hash {
+			record := s.data[uint32(v):]
+			for at := 0; at < min(len(record), 2*line+1); at += line {
+				prefetch.Line(unsafe.Pointer(&record[at]))
+			}
+			return
+		}
+	}
+}
