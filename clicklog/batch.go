@@ -1,5 +1,11 @@
 package clicklog
 
+import (
+	"iter"
+
+	"turnout/raftstore/background"
+)
+
 // Offset numbers the records of one node's log, from 1, without gaps.
 type Offset uint64
 
@@ -26,4 +32,22 @@ type Batch struct {
 	// the first record's offset is above the Next of the batch before, damaged
 	// or deleted records were passed over.
 	Next Offset
+}
+
+// yieldEvery is how many records take about a fifth of a millisecond to count or to encode.
+const yieldEvery = 128
+
+// All returns the records, for those who work through them beside visitors. Now and then, it lets
+// threads that are waiting for the core go first.
+func (b Batch) All() iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		for i, r := range b.Records {
+			if i%yieldEvery == 0 {
+				background.Yield()
+			}
+			if !yield(r) {
+				return
+			}
+		}
+	}
 }

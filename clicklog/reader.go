@@ -19,6 +19,7 @@ type Reader struct {
 	as    uint32 // seg.erased when it was opened
 	f     *source
 	s     *scanner
+	buf   []byte   // of the scanners, one after the other
 	recs  []Record // of the batch handed out
 	block int      // size of the scanner's buffer
 	pace  *pace    // nil: as fast as it can
@@ -159,8 +160,17 @@ func (r *Reader) locate() error {
 	}
 	r.s = newScanner(f, from, seg.sound.Load(), seg.base)
 	r.s.loose = from > headerBytes
-	r.s.buf = make([]byte, min(r.block, int(max(scanBlock, seg.sound.Load()))))
+	r.s.buf = r.buffer(min(r.block, int(max(scanBlock, seg.sound.Load()))))
 	return nil
+}
+
+// buffer returns n bytes for the scanner. A shipper seeks back for each batch that it lets grow, and would
+// make a megabyte of garbage each time.
+func (r *Reader) buffer(n int) []byte {
+	if cap(r.buf) < n {
+		r.buf = make([]byte, n)
+	}
+	return r.buf[:n]
 }
 
 // gather reads a batch from the current segment.

@@ -31,8 +31,9 @@ var (
 )
 
 const (
+	// A batch stays in the cache from being read to being counted.
 	batchRecords = 2000
-	batchBytes   = 1 << 20
+	batchBytes   = 128 << 10
 
 	// drainRead is how long a draining counter waits for a record that the log says is
 	// there. It may be damaged and the last.
@@ -200,7 +201,7 @@ func (c *Counter) count(b clicklog.Batch, from clicklog.Offset) {
 	passed, counted := p.passed, 0
 	follower := c.o.Follower.Begin(from)
 	c.gatherer.builder.Keep(c.o.Parameters())
-	for _, r := range b.Records {
+	for r := range b.All() {
 		follows := follower > 0 && r.Offset >= follower
 		if r.Offset >= p.at.next {
 			counted++

@@ -1,7 +1,7 @@
 // Package background runs long work at a low priority, so that visitors don't wait for it: an import of a
 // million links, the entries that it makes on every node, the snapshot that follows.
 //
-// Such work takes whole processors for seconds, and a visitor's answer takes microseconds of one. Two
+// Such work takes whole processors for seconds, and a visitor's answer takes microseconds of one. Three
 // things could hold a visitor up, and there is a remedy for each:
 //
 //   - Go's scheduler asks the network for news when a processor of its own, a P, has
@@ -13,9 +13,9 @@
 //   - The system shares a core among equals. [Run] gives work a thread of its own that
 //     is less than equal: one that was woken for a visitor takes the core from it, and
 //     keeps most of it for as long as it wants to. [Stay] does the same for a goroutine that
-//     works behind visitors all the time, as those that count and ship clicks. On one core with
-//     20,000 redirects a second, while links are written, one visitor of 100 waits for 7 ms,
-//     and for 46 without it.
+//     works behind visitors all the time, as those that count and ship clicks.
+//   - A thread that has got the core may keep it until the kernel's next tick, up to 4 ms, whatever its
+//     priority. [Yield] hands it over earlier.
 //
 // On an idle machine this costs nothing: low priority matters only when others want the core, too.
 //

@@ -61,7 +61,9 @@ func Start(f func()) (wait func()) {
 }
 
 // Stay gives the calling goroutine, until it ends, a thread of its own with a lower priority, as Run does for f.
+// While it works, it should call [Yield] about every fifth of a millisecond.
 func Stay() {
 	runtime.LockOSThread() // never undone: the thread ends with the goroutine
 	lower()
+	shortenTurns()
 }

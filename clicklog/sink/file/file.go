@@ -94,7 +94,7 @@ func (s *Sink) Send(ctx context.Context, b clicklog.Batch) error {
 	}
 	var dead []answer.Dead
 	s.buf = s.buf[:0]
-	for _, r := range b.Records {
+	for r := range b.All() {
 		out, err := s.enc.AppendRecord(s.buf, b.Node, uint64(r.Offset), r.Payload)
 		if err != nil {
 			dead = append(dead, answer.Dead{Offset: r.Offset, Reason: err.Error()})

@@ -121,7 +121,7 @@ func (s *Sink) Send(ctx context.Context, b clicklog.Batch) error {
 func (s *Sink) encode(b clicklog.Batch, d *delivery) {
 	s.batch.node = b.Node
 	s.batch.lines, s.batch.records = s.batch.lines[:0], s.batch.records[:0]
-	for _, r := range b.Records {
+	for r := range b.All() {
 		out, err := s.enc.AppendRecord(s.batch.lines, b.Node, uint64(r.Offset), r.Payload)
 		if err != nil {
 			d.addDead(r.Offset, err)

@@ -2,25 +2,35 @@ package http
 
 import (
 	"bytes"
+	"io"
+	"slices"
 
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"turnout/raftstore/background"
 )
 
 // A packer compresses request bodies, each into memory of its own.
 type packer struct {
 	gzip *gzip.Writer
 	zstd *zstd.Encoder
+	out  *bytes.Buffer // used again, so that a body takes no more memory than it needs
 }
 
-// window is how far back zstd looks for what comes again. Records are alike enough that a
-// larger one saves no bytes, and takes both sides up to 8 MiB.
-const window = 256 << 10
+const (
+	// window is how far back zstd looks for what comes again. Records are alike enough that a
+	// larger one saves no bytes, and takes both sides up to 8 MiB.
+	window = 256 << 10
+
+	// packAtOnce is how many bytes take about a fifth of a millisecond to compress.
+	packAtOnce = 64 << 10
+)
 
 // newPacker returns the packer of a name: gzip, zstd, or none. Speed counts more
 // than size: a collector that was down is caught up with by one core.
 func newPacker(name string) (packer, error) {
-	var p packer
+	p := packer{out: new(bytes.Buffer)}
 	var err error
 	switch name {
 	case "gzip":
@@ -32,20 +42,25 @@ func newPacker(name string) (packer, error) {
 }
 
 func (p packer) pack(b []byte) ([]byte, error) {
-	switch {
+	var w io.WriteCloser
+	switch p.out.Reset(); {
 	case p.gzip != nil:
-		out := bytes.NewBuffer(make([]byte, 0, len(b)/4+512))
-		p.gzip.Reset(out)
-		if _, err := p.gzip.Write(b); err != nil {
-			return nil, err
-		}
-		err := p.gzip.Close()
-		return out.Bytes(), err
+		p.gzip.Reset(p.out)
+		w = p.gzip
 	case p.zstd != nil:
-		return p.zstd.EncodeAll(b, make([]byte, 0, len(b)/4+512)), nil
+		p.zstd.ResetContentSize(p.out, int64(len(b))) // some decoders need to know it
+		w = p.zstd
 	default:
 		return bytes.Clone(b), nil
 	}
+	for part := range slices.Chunk(b, packAtOnce) {
+		background.Yield()
+		if _, err := w.Write(part); err != nil {
+			return nil, err
+		}
+	}
+	err := w.Close()
+	return bytes.Clone(p.out.Bytes()), err
 }
 
 func (p packer) close() {

@@ -73,7 +73,7 @@ func (b *Batch) Send(ctx context.Context, from clicklog.Batch, timeout time.Dura
 // is refused for good. Slices from before are overwritten, unless Abandon was called.
 func (b *Batch) encode(from clicklog.Batch) {
 	b.Node, b.Messages, b.buf = from.Node, b.Messages[:0], b.buf[:0]
-	for _, r := range from.Records {
+	for r := range from.All() {
 		m := Message{Offset: r.Offset, err: errUnsent}
 		if err := b.add(&m, r); err != nil {
 			m.err = answer.Permanent(err)

@@ -123,7 +123,7 @@ func (s *Sink) pack(b clicklog.Batch) (*object, error) {
 	o := new(object)
 	s.zstd.Reset(&o.body)
 	sum := xxhash.New()
-	for _, r := range b.Records {
+	for r := range b.All() {
 		line, err := s.enc.AppendRecord(s.line[:0], b.Node, uint64(r.Offset), r.Payload)
 		if err != nil {
 			o.dead = append(o.dead, answer.Dead{Offset: r.Offset, Reason: err.Error()})
