@@ -151,13 +151,19 @@ func (s *shard) roomy() bool { return len(s.data) > s.used+s.used/4+256 }
 // bytes altogether. Those who still read s are not disturbed.
 func (s *shard) rebuilt(n, bytes int) *shard {
 	c := newShard(s.live+n, s.used-s.garbage+bytes)
+	if s.garbage == 0 { // as while links are imported: one copy is much faster than one for each record
+		c.used = copy(c.data, s.data[:s.used])
+	}
 	for _, v := range s.slots {
 		if v == empty || v == gone {
 			continue
 		}
-		r := s.data[uint32(v):]
-		c.enter(v>>32<<32 | uint64(c.used))
-		c.used += copy(c.data[c.used:], r[:recordSize(r)])
+		if s.garbage > 0 {
+			r := s.data[uint32(v):]
+			v = v>>32<<32 | uint64(c.used)
+			c.used += copy(c.data[c.used:], r[:recordSize(r)])
+		}
+		c.enter(v)
 		c.live++
 	}
 	return c
