@@ -8,6 +8,8 @@ import (
 	"io/fs"
 	"slices"
 	"time"
+
+	"turnout/raftstore/background"
 )
 
 // A packer compresses segments that are sealed, oldest first, and puts each packed
@@ -22,6 +24,7 @@ type packer struct {
 	l       *Log
 	refused map[uint64]bool // by base: segments that stay as they are
 	rests   time.Duration   // per unit of work
+	worked  time.Duration   // since the last rest
 	failing outage
 	flow    flow
 	edit    func(payload []byte) bool // changes records in their place, and says whether it did; nil: none changes
@@ -35,6 +38,10 @@ type packer struct {
 const (
 	packRest = 4 // times the work
 	maxRest  = time.Second
+
+	// packShift is how long the packer works between two rests. A rest after each block, which
+	// takes a millisecond, costs a fifth more CPU for waking up.
+	packShift = 20 * time.Millisecond
 
 	// packSync is how much is written before it is synced, so that no sync of the
 	// writer has to wait for all of it.
@@ -223,10 +230,21 @@ func (p *packer) survey(s *segment) error {
 	return nil
 }
 
-// rest pauses in proportion to the time worked. It returns false if the log closes.
+// rest is called after each block. After a shift, it pauses in proportion to the time worked. It returns
+// false if the log closes.
 func (p *packer) rest(worked time.Duration) bool {
-	t := time.NewTimer(min(maxRest, p.rests*worked))
+	if p.worked += worked; p.worked < packShift {
+		background.Yield()
+		select {
+		case <-p.l.stop:
+			return false
+		default:
+			return true
+		}
+	}
+	t := time.NewTimer(min(maxRest, p.rests*p.worked))
 	defer t.Stop()
+	p.worked = 0
 	select {
 	case <-t.C:
 		return true
