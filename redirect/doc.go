@@ -19,8 +19,9 @@
 // # Plain requests
 //
 // On Linux, a connection without TLS and PROXY header begins in a loop. There is one loop for each core.
-// It has the sockets of many visitors, reads each plain request by one system call and answers it by
-// another. An idle connection is a socket and 300 bytes. After the first request that is not plain,
+// It has the sockets of many visitors, and serves those who are ready in batches: it reads each request with one
+// system call, loads all their links, answers all, and sends each answer with another call. An idle
+// connection is a socket and 300 bytes. After the first request that is not plain,
 // a goroutine and fasthttp serve the connection; they serve all others from the start, and all if the
 // log waits for the disk. Plain heads are read by our own code, and everything from the address of the
 // visitor to the click is the same for both. FuzzPlain compares the answers, FuzzPlainHead what is
@@ -33,10 +34,14 @@
 //   - Remembering what is known of recent visitors. Address, agent, language and hashes take 2 %
 //     together, and agents are remembered already (0.3 %).
 //   - Profile-guided optimization: 1 to 2 %, for a build that takes a minute longer.
+//   - Huge pages for the heap, or loading the ring's next lines ahead: no difference.
+//   - Pausing for 0.1 ms so that batches fill: a tenth less at 20,000 redirects a second, but the median
+//     visitor waits twice as long. Under full load, batches are full anyway.
+//   - For TLS, our own accepting and no close_notify for those who have left: no difference. Half of a new
+//     connection is crypto/tls's key exchange, signature and key derivation.
 //   - One P for one core instead of the three that package background asks for: no difference.
 //   - Waiting in epoll_wait itself and not by Go's poller: a sixth dearer.
-//   - Accepting all who are queued before the first one is answered, or letting other goroutines have
-//     their turn more rarely: no difference.
+//   - Accepting all who are queued before the first one is answered: no difference.
 //
 // # Invariants
 //
