@@ -963,6 +963,10 @@ paths:
         Scope `admin`. This replaces an existing ban of the address, and ends its grace period.
         Nodes never change a manual ban or drop it to make room: 409 `too-many-bans` if there are
         100,000 manual bans. The fraud policy decides what visitors get.
+
+        There can be 100,000 bans. After that, a new one replaces the automatic one that would expire
+        first. Bans survive restarts and are in backups. A node logs the bans that it makes at most once a
+        minute. If `turnout_bans_waiting` stays above 0, there is no leader, or a node's version is too old.
       requestBody:
         required: true
         content:
@@ -1365,8 +1369,9 @@ paths:
       operationId: rotateClickKey
       summary: Rotate the key that signs click IDs
       description: |
-        Scope `admin`. IDs signed by earlier keys stay valid for the conversion window. A cluster
-        keeps at most 64 keys.
+        Scope `admin`. All nodes sign with the new key within a second. IDs signed by earlier keys stay
+        valid for the conversion window, and such a key is deleted a day after that. A cluster keeps at
+        most 64 keys.
       responses:
         '201':
           description: The new key, which now signs
@@ -2393,6 +2398,17 @@ components:
         What happened to the clicks that max_clicks allows: max_clicks = used + leased + forfeited +
         left, unless it was lowered below that. Only returned by GET for a single link, as of the
         nodes' last reports, which they send ten times a second. ETag and If-None-Match ignore it.
+
+        Each node, including replicas, leases more clicks once half of its lease is gone. The node that
+        you ask to set a limit waits up to a second for its lease before it answers. A node that dies or is
+        removed forfeits what it uses in two to four seconds, or about 16 clicks if that is more; without
+        visitors, up to 8 clicks or 3 % of the limit, whichever is more, but at most 1,000. The same applies
+        to a restored backup. `turnout recover` forgets leases that only the lost nodes knew about, so there
+        may be a few clicks too many. A disconnected node learns about a lowered limit when it is back.
+
+        Clicks count only while the link has a limit. The count continues if you replace the link, even with
+        an import, or raise, lower or remove max_clicks and set it again. It restarts if you delete the link
+        and create it again. A visitor whose parameters make the target too long (414) uses up a click.
       additionalProperties: false
       required: [used, leased, forfeited, left, nodes]
       properties:
@@ -2489,7 +2505,7 @@ components:
         referrer_host: {type: [array, 'null'], maxItems: 1000, items: {type: string}, description: 'A host, `*.example.com` for its subdomains, `*` for any, or an empty string for no referrer'}
         between: {type: [array, 'null'], minItems: 2, maxItems: 2, items: {type: [string, 'null'], format: date-time}, description: From the first time until just before the second; one of them can be null}
         weekday: {type: [array, 'null'], maxItems: 1000, items: {type: string}, description: 'mon, tue, wed, thu, fri, sat or sun, in tz'}
-        hours: {type: [array, 'null'], maxItems: 1000, items: {type: string}, description: '`09:00-17:00` in tz; `22:00-06:00` spans midnight'}
+        hours: {type: [array, 'null'], maxItems: 1000, items: {type: string}, description: '`09:00-17:00` in tz; `22:00-06:00` spans midnight. An hour that the clocks skip never comes, and one that they repeat comes twice'}
         tz: {type: [string, 'null'], description: 'IANA time zone of weekday and hours. Default UTC, and within `not` the zone of the condition around it'}
         not: {anyOf: [{$ref: '#/components/schemas/Condition'}, {type: 'null'}], description: A condition that must not match as a whole; ignored if empty. It can't contain another not}
     NamedValues:
@@ -2552,9 +2568,29 @@ components:
           oneOf: [{$ref: '#/components/schemas/ConversionSettings'}, {type: 'null'}]
         fraud:
           oneOf: [{$ref: '#/components/schemas/FraudPolicy'}, {type: 'null'}]
-        check_targets: {type: [string, 'null'], description: '1s to 30d, such as `24h`; null, the default, means never, and clears the list of broken targets'}
+        check_targets:
+          type: [string, 'null']
+          description: |
+            1s to 30d, such as `24h`; null, the default, means never, and clears the list of broken targets.
+
+            A whole host fails if its name doesn't resolve, it refuses the connection or doesn't respond within
+            10 s, or its certificate has expired or is for another name. One URL fails with 404, 410, or 500 and
+            above, even after up to 5 redirects. Nothing else fails, such as 401, 403 or a certificate from an
+            unknown authority. Some shops answer bots with a 503 or not at all, so that counts only if the host
+            has responded normally before. If no other host responds either, as behind a firewall, nothing counts.
+
+            The leader checks at most one target of a host per minute, or per second in `private_networks`,
+            and 10,000 an hour in total. If there are more, each hour covers a different random sample, starting
+            with links that have a fallback. New links are checked within an hour. If a target contains visitor
+            data other than the click ID and sub-IDs, as in `{query.id}` or `{path}`, only its host is checked.
         private_networks: {type: [array, 'null'], maxItems: 100, items: {type: string}, description: 'Such as `10.0.0.0/8`'}
-        history_days: {type: [integer, 'null'], minimum: 0, maximum: 3650}
+        history_days:
+          type: [integer, 'null']
+          minimum: 0
+          maximum: 3650
+          description: |
+            Default 90. Beyond 20 million changed or deleted links, the oldest are deleted earlier. An old
+            version of a link takes about as much disk space as the link, on each node, and no memory.
         acme:
           oneOf: [{$ref: '#/components/schemas/AuthoritySettings'}, {type: 'null'}]
     AuthoritySettings:
@@ -2595,14 +2631,28 @@ components:
       description: How sales and leads can be reported, and for how long
       additionalProperties: false
       properties:
-        window_days: {type: integer, minimum: 1, maximum: 400, description: How many days after its click a conversion is accepted; default 90}
+        window_days: {type: integer, minimum: 1, maximum: 400, description: How many days after its click a conversion is accepted; default 90. A longer window doesn't bring back what a shorter one deleted}
         allowed_sources: {type: array, maxItems: 1000, items: {type: string}, description: Networks that can report without a token}
         default_currency: {type: string, description: Currency of payouts that don't have one; default USD}
         add_up: {type: boolean, description: 'Add up the sales of a click that have no order number. An equal one within ten minutes counts as a repeat, and those in a second currency are a separate conversion, with the currency as `txid`. Default false: the last one replaces the previous ones'}
         exchange_rates: {type: object, maxProperties: 200, additionalProperties: {type: string}, description: 'Value of one unit of a currency in the default one, such as `{"EUR": "1.08"}`; reports use it to sort'}
     FraudPolicy:
       type: object
-      description: What counts as fraud. A visit gets the points of every signal that it triggers, at most 100. Those of `duplicate`, `ua_churn`, `subid_flood` and `rate_net` add up to less than `invalid`, unless one of them reaches it alone. Fields that are left out have their defaults
+      description: |
+        What counts as fraud. A visit gets the points of every signal that it triggers, at most 100. Fields
+        that are left out have their defaults.
+
+        The points of `duplicate`, `ua_churn`, `subid_flood` and `rate_net` add up to less than `invalid`,
+        unless one of them reaches it alone. For an address with ten or more user agents, the same goes for
+        `rate_ip` and `rate_ip_link` up to three times their limits, and they don't ban it.
+
+        With `--asn`, a browser in a data center gets `ua_bot` from the fourth link that it opens at one node
+        within three seconds, as email scanners do. Previews don't get `datacenter`, since they come from
+        there. Each path that a prefix link, a regex link or a default target serves counts as its own link.
+
+        Counts are combined across the cluster within two seconds. Only those below an eighth of a limit, or
+        a 32nd for `rate_…`, stay on their node. All reset when a node restarts. A flood on one link is
+        detected after 128 visits on one node, or about 150 spread over three.
       additionalProperties: false
       properties:
         enabled: {type: boolean, description: 'false: every visit is valid'}

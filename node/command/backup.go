@@ -17,9 +17,12 @@ func backupCommand() *cobra.Command {
 		Use:   "backup -o FILE",
 		Short: "Back up a running cluster's links, settings and tokens to a file",
 		Long: `Back up a running cluster's links, settings and tokens, as of a single moment, to a file for turnout restore. It contains
-secrets, so only its owner can read it. It doesn't contain clicks.
+everything except clicks, stats, certificates and members. That includes secrets, so only its owner can read it. If the
+backup fails, no file is written.
 
-If the backup fails, no file is written.`,
+Nodes also make backups on a schedule: see --backup-to in turnout serve --help. Those are first written to the data
+directory, and leave 1 GiB free on its disk, or an eighth of a small disk. One that doesn't fit fails, and earlier ones
+stay. An upload to S3 may take the URL's timeout plus 4 seconds per MiB.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {
@@ -39,6 +42,6 @@ If the backup fails, no file is written.`,
 	}
 	o.Register(cmd)
 	cmd.Flags().StringVarP(&file, "output", "o", "", "`file` to write")
-	cmd.Flags().BoolVar(&force, "force", false, "replace a file that is there already")
+	cmd.Flags().BoolVar(&force, "force", false, "overwrite an existing file")
 	return cmd
 }

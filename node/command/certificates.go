@@ -21,8 +21,18 @@ func certificatesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "certificates",
 		Short: "List and renew the cluster's automatic certificates",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Long: `List and renew the cluster's automatic certificates.
+
+If a certificate fails, the list and turnout status say what is wrong, how to fix it, and when the next attempt is. The
+old certificate stays in use. These are the usual causes:
+
+- No address found, or can't connect: the domain's A and AAAA records must point only to your nodes. The authority tries
+  port 80 first, and port 443 the next time.
+- Unexpected response: an outdated record, often the AAAA, points to another server.
+- Rate limits: wait; Turnout does too. Let's Encrypt allows five failures an hour per name, and 50 certificates a week for
+  example.com and everything below it. For more hosts than that, use one certificate for *.example.com.`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(certificatesListCommand(), certificatesRenewCommand())
 	return cmd

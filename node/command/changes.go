@@ -118,7 +118,9 @@ func changesCommand() *cobra.Command {
 		Short: "Show who changed what, newest first",
 		Long: `Show who changed links, settings, domains, partners and tokens, newest first. With a SLUG, show only that link's changes.
 
-An import is one change, however many links it has. To undo a change, use turnout undo.`,
+An import is one change, however many links it has. To undo a change, use turnout undo.
+
+Changes show the name of the token that made them. The admin.token of node a shows up as "admin on a".`,
 		Example: `  turnout changes --since 1h
   turnout changes go/summer-deal`,
 		Args: arguments(0, 1, "at most the slug of a link"),
@@ -162,7 +164,7 @@ An import is one change, however many links it has. To undo a change, use turnou
 		},
 	}
 	o.Register(cmd)
-	filters.String("domain", "", "`host` of the link (default: the link of all hosts)")
+	filters.String("domain", "", "`host` of the link (default: *, all hosts)")
 	filters.String("match", "", "exact, prefix or regex: the link's `match`")
 	filters.String("by", "", "only changes by the token with this `name`")
 	filters.String("how", "", "only changes made by a `call`, an import or in the console")
@@ -171,6 +173,6 @@ An import is one change, however many links it has. To undo a change, use turnou
 	filters.Int("limit", 100, "maximum `number` of changes")
 	filters.String("cursor", "", "`next_cursor` of the previous page")
 	cmd.Flags().AddFlagSet(filters)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }

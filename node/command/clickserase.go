@@ -23,10 +23,15 @@ func clicksEraseCommand() *cobra.Command {
 		Short: "Erase one person's clicks on all nodes, and print a receipt",
 		Long: `Erase one person's clicks on all nodes, and print a receipt.
 
-Identify them by click ID, or by the visitor or ip_key in their records. Identifying data is removed from click logs,
-dead letters and conversions. The link, the time and all counts stay.
+Identify them by click ID, which an advertiser may know, or by the visitor or ip_key in their records, which stay the same
+for one day. Identifying data is removed from click logs, dead letters, conversions and waiting postbacks to partners.
+Time, link, country, device and counts stay.
 
-The exit status is 1 if a node didn't respond, or has damaged files that may still contain some clicks. The receipt lists them.`,
+Some data isn't erased. Reports keep a click's country, referrer and sub-IDs. The list of postbacks keeps a sale's click
+ID for 30 days, and the cluster keeps it for the conversion window.
+
+The receipt has the click IDs, for anybody else who has the clicks: sinks, advertisers, disk backups. The exit status is 1
+if a node didn't respond, or has damaged files that may still contain some clicks. The receipt lists them.`,
 		Example: `  turnout clicks erase --click-id 6haag5o38000000004000000040tfoc4hf2crjjm
   turnout clicks erase --visitor d2ed611ff889f928 --since 7d`,
 		Args: noArgs,

@@ -28,6 +28,15 @@ func clicksIDCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "id ID",
 		Short: "Show the time, node and link of a click ID, and whether it is genuine",
+		Long: `Show the time, node and link of a click ID, and whether it is genuine.
+
+Letter case doesn't matter, but any other change invalidates an ID. The exit status is 1 unless its state is valid:
+
+- valid: this cluster created it, and it can be used for conversions.
+- too_old: this cluster created it, but its conversion window is over.
+- forged: this cluster didn't create it, or it was changed.
+- unknown_key: it is from another cluster, or forged, or its key was deleted after the window.
+- unsigned: it has 26 characters, from a version that didn't sign IDs yet, and can't be verified.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usage.Errorf("%s wants one argument, a click id; it got %d", cmd.CommandPath(), len(args))

@@ -25,7 +25,9 @@ func clicksRecountCommand() *cobra.Command {
 Stop the node first. Nothing is changed. Hours before the start of the log can't be compared.
 
 To rebuild the stats, move stats.db (links) or columns/ (reports) away and start the node. It counts only clicks that are
-still in the log, so older counts are gone.`,
+still in the log, so older counts are gone.
+
+The same happens to a damaged stats.db, which the node sets aside as stats.db.broken.`,
 		Args: oneDir,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := clickDir(args[0])

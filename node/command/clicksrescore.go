@@ -23,7 +23,11 @@ func clicksRescoreCommand() *cobra.Command {
 A summary of the changes goes to standard error. The stored records don't change.
 
 DIR is a data directory, even of a running node; - reads NDJSON from standard input, as written by clicks dump and sinks.
-Records are scored in order, so sort records from several nodes by time.`,
+Records are scored in order, so sort records from several nodes by time.
+
+Headers, honeypots and bans count as they did at the time of the click. If only part of the address was kept, lists work
+only for networks of at least an IPv4 /24 or an IPv6 /48, and a visitor who changes their address within an IPv6 /64
+counts as several. A load balancer that doesn't pass on visitors' addresses is scored as one visitor.`,
 		Args: oneDir,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			p, err := readPolicy(policyFile)

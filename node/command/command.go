@@ -78,6 +78,7 @@ func Root(version string) *cobra.Command {
 		importCommand(),
 		exportCommand(),
 		verifyCommand(version),
+		formatsCommand(),
 		backupCommand(),
 		restoreCommand(),
 		recoverCommand(),

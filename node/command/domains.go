@@ -69,7 +69,11 @@ func domainsSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set HOST",
 		Short: "Change the settings of a domain",
-		Long:  `Change some settings of a domain. Use an empty value, as in --default-target '', to go back to the cluster's setting.`,
+		Long: `Change some settings of a domain. Use an empty value, as in --default-target '', to go back to the cluster's setting.
+
+A host also serves the files of *.example.com and *; for the same path, the more specific domain wins. A domain's files
+can total 256 KiB. JSON is sent as application/json, everything else as plain text. These visits aren't recorded, and
+links can't use these paths.`,
 		Example: `  turnout domains set go.example.com --default-target https://www.example.com/ --case fold
   turnout domains set go.example.com --file .well-known/assetlinks.json=assetlinks.json`,
 		Args: arguments(1, 1, "the host of a domain"),
@@ -108,7 +112,7 @@ func domainsSetCommand() *cobra.Command {
 		"prefetch":       "how to answer browser prefetches: `deny` (503) or serve",
 	}, "files")
 	cmd.Flags().Func("file", "`PATH=FILE`: serve a text file at a path such as .well-known/assetlinks.json or robots.txt; without a FILE, stop serving it; repeatable", changes.addFile)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

@@ -32,10 +32,15 @@ func explainCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "explain URL",
 		Short: "Show what a visitor would get, and why",
-		Long: `Show what a visitor would get, and why: where the link was found, which rules match, which
-split variant the visitor gets, and what the fraud rules say. Nothing is counted, used up or logged.
+		Long: `Show what a visitor would get, and why. The steps of a redirect are listed in order, up to the one that decided, which is
+marked >. Nothing is counted, used up or logged.
 
-Everything you leave out defaults to an ordinary browser.`,
+Everything you leave out defaults to Firefox on Linux in English; --bare --ua curl/8 is a script. --at changes the time
+for the link and its rules, but fraud rules and limits use the node's current counts. --json also has each fraud signal
+with its count and threshold. Tokens without the scope clicks:read get a result that ignores bans.
+
+If no link is found, note that only the most specific wildcard domain with links or settings is searched, and that
+/robots.txt, /favicon.ico and paths below /_/ and /.well-known/ have their own answers.`,
 		Example: `  turnout explain https://go.example.com/summer --ip 203.0.113.7 --country US --header 'X-Plan: gold'`,
 		Args:    oneURL,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,7 +56,7 @@ Everything you leave out defaults to an ordinary browser.`,
 	f.StringArrayVar(&e.headers, "header", nil, "another header, as `Name:value`; repeatable")
 	f.BoolVar(&e.head, "head", false, "send a HEAD request")
 	f.BoolVar(&e.bare, "bare", false, "send only what you specify here, without a browser's usual headers")
-	f.BoolVar(&e.json, "json", false, "print the answer of the admin API")
+	f.BoolVar(&e.json, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

@@ -43,7 +43,7 @@ An existing file is replaced. If the export fails, it stays as it was.`,
 	}
 	o.Register(cmd)
 	cmd.Flags().StringVarP(&file, "output", "o", "", "`file` to write (default: standard output)")
-	params.String("format", "ndjson", "`format` of the file: "+linkfile.ExportNames()+"; left out, an --output named .csv or .xlsx is that")
+	params.String("format", "ndjson", "`format` of the file: "+linkfile.ExportNames()+"; an --output ending in .csv or .xlsx implies that format")
 	params.String("domain", "", "only links of this `domain`")
 	params.String("prefix", "", "only links whose slugs begin with this `text`")
 	params.String("tag", "", "only links with this `tag`")

@@ -25,17 +25,24 @@ func importCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE",
 		Short: "Import links from a file, or - for standard input",
-		Long: `Import links from a file, or - for standard input.
-
-The command detects the file's format, unless you set --format. A spreadsheet or CSV needs a row with column names, at least
-slug and target. Names that other shorteners use also work. For any others, use --column.
+		Long: `Import links from a file, or - for standard input. The command detects the file's format, unless you set --format. turnout
+formats explains each one.
 
 A merge imports the valid lines and lists the others. With --strict, a single invalid line means that nothing is imported.
-With --mode replace, the links in scope (all, or those of --domain and --prefix) will exactly match the file, for all
-visitors at the same moment.
+It deletes nothing. Existing links keep whatever the file can't express, such as tags in an nginx map or a field that a
+table has no column for. If you set a --format other than xlsx, such fields are reset to their defaults; --absent
+overrides this.
 
-Files that an nginx configuration includes are read on this machine, and only below --root. The exit status is 1 if a line was
-rejected.`,
+With --mode replace, the links in scope will exactly match the file, for all visitors at the same moment. If the file is
+truncated, or has one invalid line, nothing changes. The scope is all links, or those of --domain and --prefix. A prefix
+alone covers every domain; --domain '*' leaves out hosts that have their own links.
+
+Settings that the links need, such as case sensitivity or the default target, are changed too, for their domain only, and
+printed. If that would make other links of the domain unreachable, you get a warning: import into a separate --domain
+instead.
+
+Files that an nginx configuration includes are read on this machine, and only below --root. The exit status is 1 if a line
+was rejected.`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q := parameters(params)
@@ -71,7 +78,7 @@ rejected.`,
 	}
 	o.Register(cmd)
 	cmd.Flags().StringVar(&root.dir, "root", "", "`directory` under which a configuration of nginx may include files (default: that of FILE)")
-	cmd.Flags().StringVar(&root.confDir, "conf-dir", "", "`directory` at which nginx begins relative names, that of nginx.conf (default: --root)")
+	cmd.Flags().StringVar(&root.confDir, "conf-dir", "", "`directory` of nginx.conf, which relative paths start from (default: --root)")
 	registerImport(params)
 	registerFormatOptions(params)
 	cmd.Flags().AddFlagSet(params)
@@ -112,12 +119,12 @@ func registerImport(params *pflag.FlagSet) {
 	params.Bool("strict", false, "change nothing if a line is invalid; always on for a replacement")
 	params.Bool("allow-empty", false, "let a replacement delete all links")
 	params.Bool("overwrite-newer", false, "let a replacement overwrite links that were written since it began")
-	params.String("domain", "", "`domain` of links that name none, and scope of a replacement")
-	params.String("prefix", "", "`text` that slugs begin with: a merge puts it in front of those of ndjson and csv; scope of a replacement, in every domain unless --domain names one")
-	params.StringArray("column", nil, "a field and the name of its column in a table, as `slug=Keyword`; may be given for each field")
-	params.String("absent", "", "what a merge does with fields of which the file says nothing: `keep` or reset them (default: keep, or reset if --format names one other than xlsx)")
-	params.String("map", "", "`variable` whose map block is read, where an nginx-map has several")
-	params.String("scheme", "", "what $scheme stands for at the beginning of a target of an nginx-map: `http` or https")
+	params.String("domain", "", "`domain` of links that don't specify one; also the scope of a replacement")
+	params.String("prefix", "", "`text` that all slugs begin with; a merge adds it to those of ndjson and csv; also the scope of a replacement")
+	params.StringArray("column", nil, "a field and the name of its column in a table, as `slug=Keyword`; repeatable")
+	params.String("absent", "", "what a merge does with fields that the file doesn't set: `keep` or reset them (default: keep, or reset if --format names one other than xlsx)")
+	params.String("map", "", "nginx-map: `variable` of the map to read, if there are several")
+	params.String("scheme", "", "scheme for targets that are paths or begin with $scheme: `http` or https")
 	params.String("as-of", "", "`time` from which an expiration_ttl of workers-kv counts, RFC 3339 or Unix seconds (default: now)")
 }
 

@@ -20,7 +20,8 @@ func importConversionsCommand() *cobra.Command {
 		Long: `Import leads and sales from a network's report, a CSV file or Excel workbook, or - for standard input.
 
 Columns can have the names that networks use, as in postbacks. A row needs the click ID, or an order number that was
-reported before. You can safely import a file again: nothing is counted twice.
+reported before. You can safely import a file again: nothing is counted twice, and partners are notified only of what is
+new. If a row differs from a known sale, the row wins, unless you use --only-new.
 
 The exit status is 1 if a row was rejected.`,
 		Example: `  turnout import conversions december.xlsx --dry-run

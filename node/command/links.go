@@ -30,7 +30,7 @@ type linkCall struct {
 func (l *linkCall) register(cmd *cobra.Command) {
 	l.client.Register(cmd)
 	f := cmd.Flags()
-	f.StringVar(&l.domain, "domain", "", "`host` of the link (default: the link of all hosts)")
+	f.StringVar(&l.domain, "domain", "", "`host` of the link (default: *, all hosts)")
 	f.StringVar(&l.match, "match", "", "exact, prefix or regex: the link's `match` (default: exact, or prefix for a slug that ends in /*)")
 	cmd.ValidArgsFunction = l.complete
 }
@@ -102,12 +102,12 @@ func linksGetCommand() *cobra.Command {
 	}
 	l.register(cmd)
 	cmd.Flags().StringVar(&at, "at", "", atUsage)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 
 // atUsage explains the flag at.
-const atUsage = "as it was at a `time` such as 2026-11-20T15:00:00Z, or how long ago, such as 90m or 7d"
+const atUsage = "show the state at a `time` such as 2026-11-20T15:00:00Z, or how long ago, such as 90m or 7d"
 
 func linksRmCommand() *cobra.Command {
 	var l linkCall

@@ -73,7 +73,7 @@ func linksListCommand() *cobra.Command {
 	filters.Bool("broken", false, "only links with broken targets, and why; see the setting check_targets")
 	filters.String("at", "", atUsage)
 	cmd.Flags().AddFlagSet(filters)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print all of them as one answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print all of them as one JSON object")
 	return cmd
 }
 

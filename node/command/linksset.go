@@ -74,7 +74,7 @@ needs a TARGET.`,
 	}
 	l.register(cmd)
 	changes.fieldFlags(cmd.Flags(), link.Link{}, linkFieldUsage, "domain", "slug", "match", "target", "created_at", "updated_at", "revision")
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the link as the admin API answers it")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the link as JSON")
 	return cmd
 }
 

@@ -53,7 +53,7 @@ func tableCommand(use, short string, takes cobra.PositionalArgs, path func(args 
 		},
 	}
 	o.Register(cmd)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 
@@ -68,7 +68,7 @@ func getCommand(use, short, want string, path func(arg string) string) *cobra.Co
 		RunE:  func(cmd *cobra.Command, args []string) error { return show(cmd, &o, path(args[0]), asJSON) },
 	}
 	o.Register(cmd)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

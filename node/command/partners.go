@@ -25,6 +25,16 @@ import (
 func partnersCommand() *cobra.Command {
 	path := func([]string) string { return "/v1/partners" }
 	cmd := tableCommand("partners", "List the partners that are notified of conversions, and their status", noArgs, path, printPartners)
+	cmd.Long = `List the partners that are notified of conversions, and their status.
+
+- A 400, 409 or 422 means that the partner has refused a postback. After any other response except 2xx, or none within 10
+  s, Turnout retries for three days, at least every 15 minutes. It honors Retry-After, up to an hour, and doesn't follow
+  redirects.
+- The queue holds 100,000 postbacks per partner. Further ones count as refused and can't be resent.
+- If the click's node is down, a sale waits for it for a minute. Then partners without --params are notified, with the
+  click's values empty and {incomplete} true. Others wait until the node is back, for up to three days, since only that
+  node knows whether the sale is theirs.
+- turnout status warns about partners that get nothing for a minute, and about postbacks refused in the last day.`
 	cmd.AddCommand(partnersGetCommand(), partnersSetCommand(), partnersRmCommand(), partnersRefusedCommand(), partnersResendCommand(), partnersTestCommand())
 	return cmd
 }
@@ -64,7 +74,21 @@ func partnersSetCommand() *cobra.Command {
 		Use:   "set NAME",
 		Short: "Notify a partner of conversions, or change how",
 		Long: `Notify a partner of conversions, or change some of its settings. An empty value, as in --tags '', resets a setting to its
-default.`,
+default.
+
+When a lead becomes a sale, or a sale's payout changes, the partner gets another postback. If you add leads or rejections
+to --statuses, include {status} in the URL. Values are escaped, so they can't add a parameter or change the destination.
+These are the macros:
+
+- {sub1} to {sub20}, {query.NAME}: the visitor's parameters, such as {query.gclid}
+- {payout}, {currency}: the partner's share, rounded down
+- {status}, {txid}, {seq}, {timestamp}: from the conversion; the last is when it was reported, in Unix seconds
+- {id}: the postback's ID
+- {click_id}, {seconds_since_click}, {slug}, {domain}, {country}, {variant}, {verdict}: from the click
+- {incomplete}: true if only the click's ID is known, else false
+
+With --sign or --secret, postbacks are signed according to Standard Webhooks. For a GET, the signed body is the query, as
+sent. The secret is stored encrypted, with a key that isn't in backups: after a restore to other nodes, set it again.`,
 		Example: `  turnout partners set acme --url 'https://acme.example/postback?cid={sub2}&sum={payout}&cur={currency}' --params sub1=acme --payout-share 70`,
 		Args:    arguments(1, 1, "the name of a partner"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -108,10 +132,10 @@ default.`,
 	fields.String("url", "", "`URL` to call, with macros such as {click_id}, {payout} and {sub1}")
 	fields.String("method", "", "`GET`, or POST with the parameters as a form")
 	fields.String("statuses", "", "which conversions it is notified of: a `list` of lead, sale and rejected (default: sale)")
-	fields.String("tags", "", "only of links with one of these: a `list`")
-	fields.String("links", "", "only of links with one of these slugs: a `list`")
-	fields.String("params", "", "only of visitors who came with these parameters: a `list` like sub1=acme,src=mail")
-	fields.String("payout-share", "", "share of the payout that {payout} says, in per `cent`")
+	fields.String("tags", "", "only conversions of links with a tag in this `list`")
+	fields.String("links", "", "only conversions of links with a slug in this `list`")
+	fields.String("params", "", "only conversions of visitors who came with the parameters in this `list`, such as sub1=acme,src=mail")
+	fields.String("payout-share", "", "the partner's share of the payout, in `percent`")
 	fields.String("secret", "", "`secret` that signs the postbacks: whsec_ and 24 to 64 bytes in base64")
 	cmd.Flags().AddFlagSet(fields)
 	cmd.Flags().BoolVar(&sign, "sign", false, "create a new secret that signs the postbacks, and print it")

@@ -80,7 +80,7 @@ func postbacksListCommand() *cobra.Command {
 	filters.String("limit", "", "maximum `number` of postbacks, 1 to 1000 (default: 100)")
 	filters.String("node", "", "only those that this `node` received")
 	cmd.Flags().AddFlagSet(filters)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

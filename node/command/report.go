@@ -42,7 +42,19 @@ func reportCommand() *cobra.Command {
 
 --by sets what each row is: link, tag or domain; hour, day, week or month; country, device, os, browser, language, referrer,
 variant, utm_source, utm_medium, utm_campaign, utm_content, utm_term, sub1 to sub20 or partner; or one of these with a time,
-link, tag or domain. Reports go back 400 days.`,
+link, tag or domain. Reports go back 400 days.
+
+- Sums are exact. The 10,000 largest values of a day get their own rows, and the rest are combined as "other".
+- Visitors are estimated, with the standard error. Beyond 8 million clicks on a node, the estimate samples one visitor in
+  4, and beyond 32 million, one in 16. In the API, sample=1 uses all of them.
+- Conversions are grouped with their clicks, or as (unknown) if the click is no longer known.
+- Costs are what turnout import costs has booked. Other clicks cost what their parameter cost says, in the
+  default_currency of the settings. Invalid clicks cost money too.
+- Profit is revenue minus cost, by currency. --sort compares currencies using the exchange_rates of the settings.
+- Of a visitor's parameters, the first one of a name counts, ignoring case, up to 200 bytes.
+- A click counts for one partner: among those whose parameters, tags and links match, the one with the most conditions,
+  then the first by name. Parameters other than sub1 to sub20 and utm_* count only once a partner uses them.
+- After an upgrade from 1.0, reports go back to the oldest click that was in the log.`,
 		Example: `  turnout report --by country --tag summer --since 7d
   turnout report --by link,day --since 30d -o summer.xlsx`,
 		Args: noArgs,
@@ -89,7 +101,7 @@ link, tag or domain. Reports go back 400 days.`,
 	filters.Int("limit", 1000, "maximum `number` of rows; one more has the rest")
 	filters.String("compare", "", "`previous` also shows the period before")
 	cmd.Flags().AddFlagSet(filters)
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	cmd.Flags().StringVarP(&file, "output", "o", "", "`file` to write: .csv, .xlsx, .ndjson or .json")
 	return cmd
 }

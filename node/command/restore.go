@@ -23,7 +23,13 @@ func restoreCommand() *cobra.Command {
 		Use:   "restore FILE",
 		Short: "Restore a backup to a new cluster",
 		Long: `Restore a file from turnout backup to a new cluster without links, settings or tokens. A damaged or truncated file changes
-nothing.`,
+nothing.
+
+Earlier clicks can still convert, and no sale is booked twice. Backups have no stats, so an earlier sale that is rejected
+afterwards counts as -1. Postbacks to partners that were waiting when the backup was made are sent again.
+
+On new nodes, all certificates are requested again. Set the partners' secrets and acme.external_account again: the key
+that encrypts them isn't in backups.`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f, err := client.OpenInput(cmd.InOrStdin(), args[0])

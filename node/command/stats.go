@@ -37,9 +37,16 @@ func statsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stats SLUG",
 		Short: "Show a link's clicks, visitors, conversions and revenue on all nodes",
-		Long: `Show a link's clicks, visitors, conversions and revenue on all nodes.
+		Long: `Show a link's clicks, visitors, conversions and revenue on all nodes. Times are UTC.
 
-Times are UTC. UNIQUES is an estimate of the number of visitors; each counts once a day.`,
+- Clicks are records of kind click that aren't invalid. Misses, and visits to a domain's default target, don't belong to
+  any link.
+- Uniques estimate how many visitors the clicks came from. A visitor is an address (for IPv6, its /64) plus a user agent,
+  and counts once a day.
+- Conversions are leads and sales, excluding rejected ones. They count in the hour they were reported, and so do later
+  changes to their status or payout. A single day can therefore be negative, but the total is right.
+
+A renamed link keeps its stats. A deleted link starts at 0 if you create it again; to read its old stats, use --number.`,
 		Example: `  turnout stats go/summer-deal --since 7d --step day`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 || args[0] == "" {
@@ -53,12 +60,12 @@ Times are UTC. UNIQUES is an estimate of the number of visitors; each counts onc
 	}
 	s.client.Register(cmd)
 	f := cmd.Flags()
-	f.StringVar(&s.domain, "domain", "", "`host` of the link (default: the link of all hosts)")
+	f.StringVar(&s.domain, "domain", "", "`host` of the link (default: *, all hosts)")
 	f.StringVar(&s.match, "match", "", "exact, prefix or regex: the link's `match` (default: exact, or prefix for a slug that ends in /*)")
 	f.StringVar(&s.number, "number", "", "`number` of a link that was deleted or replaced, which turnout clicks id shows")
 	f.StringVar(&s.since, "since", "", "a `time` such as 2026-11-20 or 2026-11-20T15:00:00Z, or how long ago, such as 36h or 7d (default: all that is kept; 30d by the day, 24h by the hour)")
 	f.StringVar(&s.step, "step", "total", "total, or also each `step`: hour or day")
-	f.BoolVar(&s.asJSON, "json", false, "print the answer of the admin API")
+	f.BoolVar(&s.asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

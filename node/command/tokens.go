@@ -72,6 +72,18 @@ func tokensCreateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Create a token and print it; its secret is shown only once",
+		Long: `Create a token and print it; its secret is shown only once.
+
+A token with --tag or --domain can only read, and only those links, without your notes, and their data. Deleted links
+disappear from its reports.
+
+--postback limits what a token with the scope postback can report, even from one of the allowed_sources:
+
+- tags, domains: the click's link must have one of these tags, or be on one of these domains. Once that link is deleted,
+  its clicks get a 403, even if you create it again.
+- max_payout: the maximum payout of one conversion, by currency. Other currencies are refused. If there are several, each
+  payout must name one.
+- sources: addresses and networks that may use the token.`,
 		Example: `  turnout tokens create --scope links:write --name 'campaign team'
   turnout tokens create --scope reports:read --tag partner-7 --expires-at 2027-12-31T00:00:00Z
   turnout tokens create --scope postback --postback '{"tags":["store"]}' --expires-at 2027-12-31T00:00:00Z`,
@@ -114,7 +126,7 @@ func tokensCreateCommand() *cobra.Command {
 		"postback":   "`JSON` that limits the scope postback: tags, domains, max_payout, sources",
 	})
 	_ = cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions([]string{"admin", "links:write", "links:read", "clicks:read", "reports:read", "postback"}, cobra.ShellCompDirectiveNoFileComp))
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print the answer of the admin API")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }
 

@@ -18,7 +18,13 @@ func undoCommand() *cobra.Command {
 		Use:   "undo CHANGE",
 		Short: "Undo a change and restore everything that it affected, all at once",
 		Long: `Undo a change. All links that it affected are restored at the same moment for all visitors. Links that have changed again
-since are listed and skipped, unless you use --force. An undo is a change, so you can undo it.`,
+since are listed and skipped, unless you use --force. An undo is a change, so you can undo it.
+
+Links come back with their stats and click IDs, but count their max_clicks from zero. With a million links, an undo takes
+as long as the import did.
+
+To undo changes to settings, you need a token with the scope admin. You can't restore a deleted token, because its secret
+isn't kept.`,
 		Example: `  turnout changes --since 1h
   turnout undo 1766527931104032 --dry-run`,
 		Args: arguments(1, 1, "the id of a change, as turnout changes shows it"),

@@ -43,7 +43,13 @@ func verifyCommand(version string) *cobra.Command {
 and print every difference in status or Location. Redirects aren't followed. The exit status is 1 if there is a difference.
 
 The links come from the node at --admin. For prefix and regex links, use --access-log: only a log knows which paths visitors
-request. Use --domain and --prefix to leave out links from elsewhere.`,
+request. Use --domain and --prefix to leave out links from elsewhere.
+
+Turnout logs and ships these requests, as kinds bot and miss. An address that requests more than 300 links a minute is
+banned. If your fraud policy has "action": "block", first add the address that this command runs from to its allow list,
+and remove it afterwards.
+
+turnout formats lists the differences that are intended.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			v, err := o.verifier(cmd)

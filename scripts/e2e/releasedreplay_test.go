@@ -306,6 +306,10 @@ func (r *replay) flags(command string) map[string]any {
 	return all
 }
 
+// readmePatience stands for a second of the released README, which is that of a machine with
+// nothing else to do.
+const readmePatience = `for _ in $(seq 600); do grep -qs '"type":"conversion"' clicks.ndjson && break; sleep 0.1; done`
+
 // keepReadme keeps the shell lines of the released README: how a node is started, and what is
 // done to it.
 func keepReadme(t *testing.T) {

@@ -75,7 +75,7 @@ func readmeLines(t *testing.T, heading string) (lines []string) {
 	section, _, _ = strings.Cut(section, "\n## ")
 	for i, part := range strings.Split(section, "```") {
 		if i%2 == 1 {
-			lines = append(lines, strings.Split(strings.TrimSpace(part), "\n")...)
+			lines = append(lines, strings.Split(strings.TrimSpace(strings.TrimPrefix(part, "sh\n")), "\n")...)
 		}
 	}
 	for i := range lines {

@@ -1,0 +1,218 @@
+package e2e
+
+// Who runs the blocks that TestManual doesn't.
+const (
+	byPackageTest = "scripts/package/test"
+	byHand        = "a benchmark, which takes a quiet machine"
+)
+
+// summerDeal is the link that most pages take for granted, with one click.
+const summerDeal = `turnout links set go/summer-deal 'https://store.example/?cid={click_id}' --tag summer
+cid=$(visit 'go/summer-deal?utm_source=google&utm_campaign=summer' | cut -d= -f2)
+eventually has "$cid" api GET clicks
+`
+
+var manualPages = map[string]manualPage{
+	"README.md": {
+		ownNode: true,
+		replace: []string{`make build && export PATH="$PWD/bin:$PATH"`, ""},
+		after:   "visit go/summer-deal\neventually grep reasons clicks.ndjson\ncat clicks.ndjson",
+		want: []string{`"slug":"go/summer-deal"`, "HTTP/1.1 302", "Location: https://store.example/p/123?ref=aff_01&cid=",
+			"302 https://store.example/p/123", `"type":"click"`},
+		elsewhere: map[string]string{
+			"sudo apt install": byPackageTest, "sudo turnout join-token": "TestThreeMachines", "sudo turnout status": "TestThreeMachines",
+		},
+	},
+	"docs/apps-and-previews.md": {
+		before: `echo '{"applinks":{}}' >apple-app-site-association; echo '[{"relation":[]}]' >assetlinks.json`,
+		after:  "for path in .well-known/apple-app-site-association .well-known/assetlinks.json robots.txt; do curl -s -H 'Host: go.example.com' localhost:8080/$path; done",
+		want:   []string{`{"applinks":{}}`, `[{"relation":[]}]`, "Disallow: /"},
+	},
+	"docs/bans.md": {
+		after: "api GET bans",
+		want:  []string{`"bans":[]`, `"reason":"ticket 4711"`, `"bans":[]`},
+	},
+	"docs/benchmarks.md": {elsewhere: map[string]string{"scripts/bench": byHand}},
+	"docs/click-ids.md": {
+		before:  summerDeal,
+		replace: []string{"6gvik8osg000000004000000040un7qhfcklh5jf", "$cid"},
+		want:    []string{"valid", `{"id":`},
+	},
+	"docs/cluster.md": {
+		ownNode: true,
+		replace: []string{
+			"turnout join-token --uses 2 --data-dir /var/lib/turnout", "join=$(turnout join-token --uses 2 --data-dir /var/lib/turnout)",
+			"start --data-dir /var/lib/turnout --node-id b", "start_other --data-dir /var/lib/b --node-id b",
+			"tj_…", `${join##* }
+eventually eval 'turnout status | grep "^b .* voter"'
+turnout links set before https://store.example/before
+kill -9 $other`,
+			"recover --data-dir /var/lib/turnout", "recover --data-dir /var/lib/turnout <<<a",
+		},
+		before: "unit_flags='--cluster 10.0.0.1:8082'",
+		after:  "turnout links set after https://store.example/after\nvisit before",
+		want:   []string{"created before", "created after", "302 https://store.example/before"},
+	},
+	"docs/conversions.md": {
+		replace: []string{"turnout import conversions", `printf 'click_id,txid,payout,currency\n%s,order-2,5,EUR\n' $CID >december.csv` + "\nturnout import conversions"},
+		after:   "eventually has order-2 api GET clicks\napi GET clicks",
+		want:    []string{`"result":"booked"`, "https://go.example.com/_/postback?", `"txid":"order-1"`, `"txid":"order-2"`},
+	},
+	"docs/dead-targets.md": {
+		before: summerDeal,
+		after:  "api GET links/go/summer-deal",
+		want:   []string{`"check_targets":"24h"`, `"fallback":"https://store.example/"`},
+	},
+	"docs/explain.md": {
+		before: `turnout links set go/summer https://store.example/ --rules '[{"when":{"country":["US"]},"target":"https://us.store.example/"}]' \
+  --split '[{"target":"https://a.store.example/","weight":0},{"target":"https://b.store.example/?v={variant}&s={sub1}","weight":1}]'`,
+		want: []string{"203.0.113.1, DE, desktop, Linux, Firefox, en", `exact link "go/summer" of "*"`, "score 0, valid", "- country: US; is DE",
+			"> split       variant 1", "302 https://b.store.example/?v=1&s=ig (counts)"},
+	},
+	"docs/fraud.md": {
+		before:  summerDeal,
+		replace: []string{">/dev/null", "2>&1 >/dev/null"},
+		want:    []string{`"block":["198.51.100.0/24"]`, "valid"},
+	},
+	"docs/history.md": {
+		before: summerDeal + `turnout links set go/deleted-deal https://store.example/deleted; turnout links rm go/deleted-deal
+turnout links set go/summer-deal https://store.example/wrong
+change=$(api GET changes | jq -r '.changes[0].id')`,
+		replace: []string{"1766527931104032", "$change"},
+		after:   "visit go/summer-deal\nvisit go/deleted-deal\ncat before.csv",
+		want:    []string{"go/summer-deal", "302 https://store.example/?cid=", "302 https://store.example/deleted", "slug"},
+	},
+	"docs/https.md": { // TestHTTPS has an authority
+		before: "set -- set _acme-challenge.example.com text; nsupdate() { cat; }",
+		want:   []string{`"accept_terms":true`, "go.example.com", `update add _acme-challenge.example.com. 60 TXT "text"`},
+	},
+	"docs/limits.md": {
+		after: "visit go/first-100",
+		want:  []string{"max_clicks", "302 https://store.example/deal"},
+	},
+	"docs/links.md": {
+		before: `printf 'slug,target\ngo/a,https://store.example/a\n' >links.csv`,
+		after:  "visit go/summer-deal\nvisit go/a",
+		want:   []string{"created go/summer-deal", `"query":"append"`, `"created":1`, "404", "302 https://store.example/a"},
+	},
+	"docs/operations.md": {
+		replace: []string{"sudo systemctl start turnout\n", "sudo systemctl start turnout\n" +
+			`api GET links || echo the old token is refused` + "\nunset TURNOUT_TOKEN\n"},
+		after:     "turnout tokens list\nls",
+		want:      []string{"the old token is refused", "al_", "SUCCESS", "ann", "turnout.backup"},
+		elsewhere: map[string]string{"sudo useradd": byPackageTest, "docker run": "nobody: it takes Docker"},
+	},
+	"docs/partners.md": {
+		before:  `api PATCH settings -d '{"private_networks":["10.0.0.0/8"]}'`,
+		replace: []string{"https://acme.example/postback", "http://10.0.0.2:8080/_/healthz"},
+		want:    []string{"200", "PARTNER", "acme"},
+	},
+	"docs/regions.md": {
+		before: `unit_flags='--cluster 10.0.0.2:8082'; systemctl start turnout
+start_other --data-dir /var/lib/voter --cluster 10.0.0.1:8082
+join=$(TURNOUT_TOKEN=$(cat /var/lib/voter/admin.token) turnout join-token --admin 127.0.0.1:9081)`,
+		replace:   []string{"8082 TOKEN --role replica", "8082 ${join##* } --role replica\neventually has replica turnout status\neventually api GET 'settings?consistent=true'"},
+		want:      []string{"HTTP/1.1 201", "Turnout-Everywhere"},
+		elsewhere: map[string]string{"go run ./scripts/regions": byHand},
+	},
+	"docs/rules.md": {
+		after: "visit 'go/summer?src=ig'",
+		want:  []string{"302 https://store.example/social"},
+	},
+	"docs/sinks.md": {elsewhere: map[string]string{"": "TestBrokers"}},
+	"docs/stats.md": {
+		before: summerDeal + `printf 'Day,Campaign,Cost,Currency\n%s,summer,1.25,EUR\n' $(TZ=Europe/Berlin date +%F) >google.csv
+eventually has '"clicks":1' api GET stats/links/go/summer-deal`,
+		after: "turnout report --by utm_campaign\nls",
+		want:  []string{"CLICKS", "COUNTRY", "DEVICE", "summer ", "1.25", "summer.xlsx"},
+	},
+	"docs/visitors.md": {
+		before:  summerDeal + "visitor=$(api GET clicks | jq -r .visitor)",
+		replace: []string{"d2ed611ff889f928", "$visitor"},
+		after:   "api GET clicks",
+		want:    []string{`"visitor":""`},
+	},
+	"docs/warehouses.md": {
+		ownNode: true,
+		after:   `TURNOUT_TOKEN=$(cat turnout-data/admin.token) api GET sinks`,
+		want:    []string{`"name":"sales"`, "localhost:8123"},
+	},
+	"docs/moving-in/cloudflare.md": {
+		before:  "echo go.example.com/deal,https://store.example/deal >redirects.csv",
+		replace: []string{"--old https://go.example.com", "--old http://localhost:8080"},
+		after:   "visit deal",
+		want:    []string{"301 https://store.example/deal"},
+	},
+	"docs/moving-in/haproxy.md": {
+		before: `echo /go/deal https://store.example/deal >/etc/haproxy/links.map
+cat >haproxy.cfg <<'END'
+frontend map
+  bind :80
+  mode http
+  http-request redirect location %[path,map(/etc/haproxy/links.map)] if { path,map(/etc/haproxy/links.map) -m found }
+  http-request return status 404
+END
+haproxy -D -f haproxy.cfg
+eventually curl -s 127.0.0.1:80`,
+		after: "cat /etc/haproxy/links.map",
+		want:  []string{"/go/deal https://store.example/deal"},
+	},
+	"docs/moving-in/nginx.md": {
+		before: nginxOfTheManual + "nginx -g 'pid nginx.pid; error_log stderr;' -p .\neventually curl -s -H 'Host: go.example.com' 127.0.0.1/go/deal",
+		after:  "cat /etc/nginx/links.conf",
+		want:   []string{"$turnout_target", "https://store.example/deal"},
+	},
+	"node/command/formats/apache.md": {
+		before: `mount -t tmpfs tmpfs /etc/apache2; echo deal https://store.example/deal >/etc/apache2/links.txt
+echo Redirect /old https://store.example/new >.htaccess`,
+		replace: []string{"/var/www/html/", ""},
+		after:   "visit old\nvisit go/deal",
+		want:    []string{"302 https://store.example/new", "302 https://store.example/deal"},
+	},
+	"node/command/formats/cloudflare.md": {
+		before: "echo go.example.com/deal,https://store.example/deal >redirects.csv",
+		after:  "cat redirects.csv",
+		want:   []string{"go.example.com/deal,https://store.example/deal,301"},
+	},
+	"node/command/formats/haproxy.md": {
+		before: "echo /deal https://store.example/deal >/etc/haproxy/links.map",
+		after:  "visit deal\nvisit other",
+		want:   []string{"302 https://store.example/deal", "302 https://store.example/\n"},
+	},
+	"node/command/formats/nginx.md": {before: nginxOfTheManual, after: "visit go/deal", want: []string{"302 https://store.example/deal"}},
+	"node/command/formats/redirects-file.md": {
+		before: "echo /old /new >_redirects",
+		after:  "host=www.example.com visit old",
+		want:   []string{"301 https://www.example.com/new"},
+	},
+	"node/command/formats/shorteners.md": {
+		before: `printf 'keyword,url\na,https://store.example/a\n' >links.csv
+echo '{"version":"1.0","links":[{"slug":"b","url":"https://store.example/b"}]}' >sink.json`,
+		after: "visit a\nvisit b",
+		want:  []string{"302 https://store.example/a", "301 https://store.example/b"},
+	},
+	"node/command/formats/tables.md": {
+		before: summerDeal + `turnout export -o links.xlsx; turnout links rm go/summer-deal
+printf 'Keyword,Landing page\na,https://store.example/a\n' >campaign.csv`,
+		after: "visit go/summer-deal\nvisit a",
+		want:  []string{"302 https://store.example/?cid=", "302 https://store.example/a"},
+	},
+	"node/command/formats/workers-kv.md": {
+		before: `echo '[{"key":"deal","value":"https://store.example/deal"}]' >links.json`,
+		after:  "visit any/deal\ncat links.json",
+		want:   []string{"302 https://store.example/deal", `"deal"`},
+	},
+}
+
+const nginxOfTheManual = `cat >/etc/nginx/nginx.conf <<'END'
+events {}
+http {
+  map $uri $affiliate_url { /go/deal https://store.example/deal; }
+  server {
+    listen 80;
+    server_name go.example.com;
+    location /go/ { if ($affiliate_url) { return 302 $affiliate_url; } return 404; }
+  }
+}
+END
+`
