@@ -63,3 +63,38 @@ func anchors(text string) (all []string) {
 	}
 	return all
 }
+
+var (
+	namedCommand = regexp.MustCompile("`(?:sudo )?turnout ([^`]+)`")
+	namedFlag    = regexp.MustCompile(`(?:^|\s)--([a-z-]+)`)
+)
+
+// TestCommandsOfPages: each command that a sentence names exists, with its flags. TestManual runs those in blocks.
+func TestCommandsOfPages(t *testing.T) {
+	root, named := Root("test"), 0
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	for page, text := range readPages(t) {
+		for _, m := range namedCommand.FindAllStringSubmatch(text, -1) {
+			named++
+			words := strings.Fields(m[1])
+			cmd, rest, err := root.Find(words)
+			if err != nil || cmd.HasSubCommands() && len(rest) > 0 && isWord(rest[0]) && cmd.ValidateArgs(rest[:1]) != nil {
+				t.Errorf("%s: %s is no command", page, m[0])
+				continue
+			}
+			cmd.InitDefaultHelpFlag()
+			for _, flag := range namedFlag.FindAllStringSubmatch(m[1], -1) {
+				if cmd.Flag(flag[1]) == nil {
+					t.Errorf("%s: %s: there is no --%s", page, m[0], flag[1])
+				}
+			}
+		}
+	}
+	if named < 50 {
+		t.Errorf("only %d commands are named", named)
+	}
+}
+
+// isWord reports whether an argument is neither a flag nor a placeholder.
+func isWord(arg string) bool { return arg[0] >= 'a' && arg[0] <= 'z' }
