@@ -1134,7 +1134,7 @@ paths:
         Scope `admin`. The others reject a removed node; to come back, it must join again with an
         empty data directory. You can remove the leader: it first transfers its leadership, and its
         successor does the rest. A voter can't be removed if too few of the remaining ones respond:
-        409 `missing-member`, with their names in `detail`.
+        409 `missing-member`, with their names in `detail`. Remove dead ones first.
       responses:
         '204': {$ref: '#/components/responses/Gone'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -2404,7 +2404,9 @@ components:
         removed forfeits what it uses in two to four seconds, or about 16 clicks if that is more; without
         visitors, up to 8 clicks or 3 % of the limit, whichever is more, but at most 1,000. The same applies
         to a restored backup. `turnout recover` forgets leases that only the lost nodes knew about, so there
-        may be a few clicks too many. A disconnected node learns about a lowered limit when it is back.
+        may be a few clicks too many. If you prefer a few too many to a few too few, raise max_clicks by what a
+        node may forfeit. A disconnected node uses up its lease, and then turns visitors away. It learns about
+        a lowered limit when it is back.
 
         Clicks count only while the link has a limit. The count continues if you replace the link, even with
         an import, or raise, lower or remove max_clicks and set it again. It restarts if you delete the link
@@ -2598,12 +2600,12 @@ components:
       description: The certificate authority for domains whose `https` is `auto`
       additionalProperties: false
       properties:
-        directory: {type: string, description: 'URL of its ACME directory; by default, that of Let''s Encrypt'}
+        directory: {type: string, description: 'URL of its ACME directory; by default, that of Let''s Encrypt. For trials, it has https://acme-staging-v02.api.letsencrypt.org/directory; ZeroSSL has https://acme.zerossl.com/v2/DV90'}
         accept_terms: {type: boolean, description: Whether you agree to the authority's terms; no certificates are ordered before. Default false}
         contact: {type: string, description: Email address that the authority may write to; default none}
         external_account:
           type: [object, 'null']
-          description: Your account with the authority, if it requires one
+          description: Your account with the authority (EAB), if it requires one. ZeroSSL shows the two keys in its web console
           additionalProperties: false
           properties:
             key_id: {type: string}
@@ -2649,6 +2651,10 @@ components:
         With `--asn`, a browser in a data center gets `ua_bot` from the fourth link that it opens at one node
         within three seconds, as email scanners do. Previews don't get `datacenter`, since they come from
         there. Each path that a prefix link, a regex link or a default target serves counts as its own link.
+
+        Addresses aren't counted for visitors behind a trusted proxy that sends no `X-Forwarded-For`, or
+        behind an untrusted one with a private address that sends it. Behind an untrusted one with a public
+        address that sends it, such as a CDN, clicks are at most `suspect`.
 
         Counts are combined across the cluster within two seconds. Only those below an eighth of a limit, or
         a 32nd for `rate_…`, stay on their node. All reset when a node restarts. A flood on one link is

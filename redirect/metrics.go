@@ -98,7 +98,7 @@ var (
 	descAcceptErrors = prometheus.NewDesc("turnout_redirect_accept_errors_total",
 		"Errors when accepting connections.", nil, nil)
 	descDoubted = prometheus.NewDesc("turnout_redirect_untrusted_forwarded_total",
-		"Requests with X-Forwarded-For or Forwarded from addresses that are not trusted proxies. If they are your load balancer's, add it with --trusted-proxy.", nil, nil)
+		"Requests with X-Forwarded-For or Forwarded from addresses that are not trusted proxies. A few are normal, from visitors' own proxies. If they are your load balancer's, add it with --trusted-proxy.", nil, nil)
 	descOpen = prometheus.NewDesc("turnout_redirect_open_connections",
 		"Open connections.", nil, nil)
 	descAccepted = prometheus.NewDesc("turnout_redirect_connections_total",

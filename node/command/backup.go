@@ -20,9 +20,9 @@ func backupCommand() *cobra.Command {
 everything except clicks, stats, certificates and members. That includes secrets, so only its owner can read it. If the
 backup fails, no file is written.
 
-Nodes also make backups on a schedule: see --backup-to in turnout serve --help. Those are first written to the data
-directory, and leave 1 GiB free on its disk, or an eighth of a small disk. One that doesn't fit fails, and earlier ones
-stay. An upload to S3 may take the URL's timeout plus 4 seconds per MiB.`,
+Nodes also make backups on a schedule: see --backup-to in turnout serve --help. Those for S3 are first written to the data
+directory. Backups leave 1 GiB free on that directory's disk, or an eighth of a small disk. One that doesn't fit fails, and
+earlier ones stay. An upload to S3 may take the URL's timeout plus 4 seconds per MiB.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if file == "" {

@@ -30,7 +30,10 @@ old certificate stays in use. These are the usual causes:
   port 80 first, and port 443 the next time.
 - Unexpected response: an outdated record, often the AAAA, points to another server.
 - Rate limits: wait; Turnout does too. Let's Encrypt allows five failures an hour per name, and 50 certificates a week for
-  example.com and everything below it. For more hosts than that, use one certificate for *.example.com.`,
+  example.com and everything below it. For more hosts than that, use one certificate for *.example.com.
+
+Certificates, their keys and the account are replicated, encrypted with a key that members share and keep in
+certificates.key in their data directories.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}

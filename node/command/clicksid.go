@@ -36,7 +36,10 @@ Letter case doesn't matter, but any other change invalidates an ID. The exit sta
 - too_old: this cluster created it, but its conversion window is over.
 - forged: this cluster didn't create it, or it was changed.
 - unknown_key: it is from another cluster, or forged, or its key was deleted after the window.
-- unsigned: it has 26 characters, from a version that didn't sign IDs yet, and can't be verified.`,
+- unsigned: it has 26 characters, from a version that didn't sign IDs yet, and can't be verified.
+
+After a crash, the time in an ID may be up to 10 s ahead. After the node's clock is set back, it stands still until the
+clock has caught up.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
 				return usage.Errorf("%s wants one argument, a click id; it got %d", cmd.CommandPath(), len(args))

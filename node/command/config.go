@@ -26,7 +26,10 @@ func configCheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check",
 		Short: "Check whether serve would accept these flags, environment variables and file",
-		Args:  noArgs,
+		Long: `Check whether serve would accept these flags, environment variables and file.
+
+It doesn't contact sinks or other nodes. A file is read only if you name it with --config.`,
+		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.Load(cmd.Flags(), os.Environ()); err != nil {
 				return err

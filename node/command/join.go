@@ -23,7 +23,10 @@ func joinCommand() *cobra.Command {
 		Short: "Add this machine's running node to a cluster",
 		Long: `Add this machine's running node to a cluster. To get this command with its arguments, run turnout join-token on any member.
 The node stays a member when it restarts. A node with its own links, tokens or settings can't join, because it would lose
-them.`,
+them.
+
+If the other nodes can't reach this one, it is rejected, and the error says which address to set with --cluster or
+--advertise.`,
 		Example: "  turnout join 10.0.0.1:8082 tj_…",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 2 {

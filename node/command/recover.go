@@ -27,7 +27,9 @@ func recoverCommand() *cobra.Command {
 Anything that only the lost nodes had is gone. Don't start them again: the cluster gets a new certificate authority and
 rejects them. The old files are kept next to the new ones.
 
-The command shows what it found, and asks for the node's name before it changes anything.`,
+The command shows what it found, and asks for the node's name before it changes anything.
+
+Run it as the node's user.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			d, err := datadir.LockStopped(dir)

@@ -80,7 +80,7 @@ func NewOutbox(store OutboxStore, log ClickLog, origins Origins, removed func() 
 	return &Outbox{
 		store: store, log: log, origins: origins, removed: removed, logger: logger, every: batchEvery, inLog: map[string]struct{}{},
 		waiting: prometheus.NewDesc("turnout_conversions_waiting",
-			"Conversions that this node has accepted but not yet written to its click log.", nil, nil),
+			"Conversions that this node has accepted but not yet written to its click log. That takes under a second, or up to a minute if the click's node doesn't respond.", nil, nil),
 		total: prometheus.NewDesc("turnout_conversions_total",
 			"Conversions that this node has written to its click log, in total.", nil, nil),
 	}
