@@ -36,8 +36,7 @@ const (
 	batchSize = table.MaxGuesses
 	// batchBytes is how much may have been received before a batch is full.
 	batchBytes = 32 << 10
-	// sendAt is how many bytes of answers a connection is sent before more are made, where many
-	// requests came at once.
+	// sendAt is how many bytes of answers are sent before more are made.
 	sendAt = 16 << 10
 )
 
@@ -87,29 +86,30 @@ func (b *batch) flush(l *loop) {
 		return
 	}
 	b.expect()
-	now := time.Now()
-	for i := range b.exchanges {
-		b.answer(&b.exchanges[i], now)
-	}
 	more := b.exchanges[:0]
-	for _, e := range b.exchanges {
-		if b.send(l, &e, now) {
-			more = append(more, e)
+	for left := b.exchanges; len(left) > 0; { // once, unless the answers are long or many
+		now, n := time.Now(), 0
+		for b.out = b.out[:0]; n < len(left) && len(b.out) < sendAt; n++ {
+			b.answer(&left[n], now)
 		}
+		for _, e := range left[:n] {
+			if b.send(l, &e, now) {
+				more = append(more, e)
+			}
+		}
+		left = left[n:]
 	}
 	for _, e := range more { // few have more to answer or to read, and are served one by one
 		for len(e.in) > 0 || b.read(l, &e) {
-			b.out, now = b.out[:0], time.Now()
+			now := time.Now()
+			b.out = b.out[:0]
 			if b.answer(&e, now); !b.send(l, &e, now) {
 				break
 			}
 		}
 	}
 	clear(b.exchanges)
-	b.exchanges, b.in, b.out = b.exchanges[:0], b.in[:0], b.out[:0]
-	if cap(b.out) > maxScratch {
-		b.out = nil // many requests came at once
-	}
+	b.exchanges, b.in = b.exchanges[:0], b.in[:0]
 }
 
 // expect has the links of all requests loaded together.
@@ -117,6 +117,11 @@ func (b *batch) expect() {
 	if len(b.exchanges) == 1 {
 		return // there is nothing to do meanwhile
 	}
+	defer func() {
+		if v := recover(); v != nil { // it was only a hint, so all can still be answered
+			b.server.logPanic(v)
+		}
+	}()
 	guesses := b.guesses[:len(b.exchanges)]
 	for i := range guesses {
 		guesses[i] = guess(b.exchanges[i].in)
@@ -124,10 +129,10 @@ func (b *batch) expect() {
 	b.server.lookup.Expect(guesses)
 }
 
-// answer answers the plain requests that e.in begins with, up to sendAt bytes.
+// answer answers the plain requests that e.in begins with, until there is enough to send.
 func (b *batch) answer(e *exchange, now time.Time) {
 	c, start := e.conn, len(b.out)
-	for b.last = false; len(e.in) > 0 && !b.last && len(b.out)-start < sendAt; c.served++ {
+	for b.last = false; len(e.in) > 0 && !b.last && len(b.out) < sendAt; c.served++ {
 		size := b.server.answerPlain(c, &b.plainBuffers, e.in, now, c.served == maxRequestsPerConn-1)
 		if e.odd = size == 0; e.odd {
 			break

@@ -22,7 +22,7 @@ func startHeld(t *testing.T) (n *node, hold func(send func())) {
 	n.put(to("a", "https://t.example/{query.q}?"+strings.Repeat("x", 300)))
 	n.put(to("hold", "https://t.example/"))
 	asked, release := make(chan struct{}), make(chan struct{})
-	n.startWith(redirect.Options{}, lookupFunc(func(host, path []byte, m *table.Match) bool {
+	n.startWith(redirect.Options{}, touchyLookup{func(host, path []byte, m *table.Match) bool {
 		switch string(path) {
 		case "/hold":
 			asked <- struct{}{}
@@ -31,7 +31,7 @@ func startHeld(t *testing.T) (n *node, hold func(send func())) {
 			panic("planted")
 		}
 		return n.table.Find(host, path, m)
-	}), n.log)
+	}}, n.log)
 	holder := n.known()
 	return n, func(send func()) {
 		holder.send(request("GET", "/hold"))
@@ -39,6 +39,17 @@ func startHeld(t *testing.T) (n *node, hold func(send func())) {
 		send()
 		release <- struct{}{}
 		holder.head()
+	}
+}
+
+// A touchyLookup panics already when it hears that /panic will be asked for.
+type touchyLookup struct{ lookupFunc }
+
+func (touchyLookup) Expect(guesses []table.Guess) {
+	for _, g := range guesses {
+		if string(g.Path) == "/panic" {
+			panic("planted")
+		}
 	}
 }
 
@@ -98,6 +109,19 @@ func TestBatchKeepsVisitorsApart(t *testing.T) {
 		if i%3 == 0 {
 			c.closed()
 		}
+	}
+}
+
+// TestPanicOfAHintCostsNoOtherAnswer: nor the process.
+func TestPanicOfAHintCostsNoOtherAnswer(t *testing.T) {
+	n, hold := startHeld(t)
+	bad, good := n.known(), n.known()
+	hold(func() {
+		bad.send(request("GET", "/panic"))
+		good.send(request("GET", "/a"))
+	})
+	if bad, good := bad.head(), good.head(); !strings.HasPrefix(bad, "HTTP/1.1 500 ") || !strings.HasPrefix(good, "HTTP/1.1 302 ") {
+		t.Errorf("the visitors get %.20q and %.20q", bad, good)
 	}
 }
 

@@ -49,9 +49,10 @@
 //     answer whose click could not be appended is counted as unlogged before it is
 //     written, or replaced by 503, as [Policy] says.
 //   - I2. A redirect waits for memory only: never for a disk, a quorum, a name
-//     server, another node or another visitor. Two may wait where their own contracts
-//     say so: the [Appender], and [Limits] for a click of a link that may be used up. Loops
-//     leave the visitors who would have to wait to fasthttp.
+//     server, another node or a visitor's network. In a batch it also waits for a few others
+//     to be answered. Two may wait where their own contracts say so: the [Appender], and
+//     [Limits] for a click of a link that may be used up. Loops leave the visitors who would
+//     have to wait to fasthttp.
 //   - I3. Location is, byte for byte, what the link's program and the query mode
 //     made. No library normalizes, escapes or completes it.
 //   - I4. The path is decoded exactly once, from the target as it was received, and

@@ -147,7 +147,11 @@ func (s *Server) recoverPanic(ctx *fasthttp.RequestCtx, c *conn) {
 
 // notePanic logs and counts what an answer panicked with. The deferred function calls it, so that the stack is still there.
 func (s *Server) notePanic(c *conn, v any) {
-	s.metrics.panics.Add(1)
 	s.metrics.count(c.shard, kindNone, 500)
+	s.logPanic(v)
+}
+
+func (s *Server) logPanic(v any) {
+	s.metrics.panics.Add(1)
 	s.options.Logger.Error("answering a visitor panicked", "panic", v, "stack", string(debug.Stack()))
 }

@@ -4,8 +4,11 @@ package redirect_test
 
 import (
 	"bytes"
+	"runtime"
+	"strings"
 	"testing"
 
+	"turnout/raftstore/table"
 	"turnout/redirect"
 )
 
@@ -33,5 +36,34 @@ func TestPlainAnswersAllocateNothing(t *testing.T) {
 		if allocations := testing.AllocsPerRun(500, ask); allocations > 0 {
 			t.Errorf("%s: %v allocations", name, allocations)
 		}
+	}
+}
+
+// TestBatchesAllocateNothing, also where their answers are long.
+func TestBatchesAllocateNothing(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the loop runs when all have sent
+	n := &node{t: t, table: table.New()}
+	n.put(to("a", "https://t.example/"+strings.Repeat("x", 4000)))
+	n.startWith(redirect.Options{}, n.table, &discardLog{})
+	var clients [32]*client
+	for i := range clients {
+		clients[i] = n.known()
+	}
+	words, buf := []byte(request("GET", "/a")), make([]byte, 8<<10)
+	ask := func() {
+		for _, c := range clients {
+			if _, err := c.Write(words); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, c := range clients {
+			if got, err := c.Conn.Read(buf); err != nil || !bytes.HasSuffix(buf[:got], []byte("\r\n\r\n")) {
+				t.Fatalf("%.40q, %v", buf[:got], err)
+			}
+		}
+	}
+	ask()
+	if allocations := testing.AllocsPerRun(100, ask); allocations > 0 {
+		t.Errorf("%v allocations", allocations)
 	}
 }

@@ -28,7 +28,7 @@ func FuzzPlainHead(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		redirect.Guess(b) // which gets any bytes, and nobody recovers from its panic
+		redirect.Guess(b) // which gets any bytes
 		size, target, host, agent := redirect.PlainHead(b)
 		if size == 0 {
 			return
