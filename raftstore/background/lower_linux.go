@@ -21,7 +21,7 @@ func lower() {
 	}
 }
 
-// turn is about how long a thread of [Stay] works between two calls of [Yield].
+// turn is about how long a thread of [TakeTurns] works between two calls of [Yield].
 const turn = 200 * time.Microsecond
 
 // shortenTurns tells the kernel how long the calling thread's turns are. Recent kernels charge a thread

@@ -61,9 +61,15 @@ func Start(f func()) (wait func()) {
 }
 
 // Stay gives the calling goroutine, until it ends, a thread of its own with a lower priority, as Run does for f.
-// While it works, it should call [Yield] about every fifth of a millisecond.
+// It includes [TakeTurns].
 func Stay() {
-	runtime.LockOSThread() // never undone: the thread ends with the goroutine
+	TakeTurns()
 	lower()
+}
+
+// TakeTurns gives the calling goroutine, until it ends, a thread of its own that can call [Yield] every
+// fraction of a millisecond, and still get its share of a busy core.
+func TakeTurns() {
+	runtime.LockOSThread() // never undone: the thread ends with the goroutine
 	shortenTurns()
 }
