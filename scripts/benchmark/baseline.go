@@ -48,7 +48,7 @@ func (s *settings) printBaseline() error {
 		ratios[i] = ratioOf(costs[i], costs[0])
 		lowest, highest := spread(costs[i], itself)
 		t.add(node.name, fmt.Sprintf("%.2f µs (%.2f–%.2f)", median(costs[i], itself), lowest, highest),
-			ratios[i].String())
+			fmt.Sprintf("%.3f (%.3f–%.3f)", ratios[i].median, ratios[i].low, ratios[i].high))
 	}
 	t.print()
 	fmt.Printf("A redirect now, beside one at %s: **%s**.\n\n", s.baseline, verdict(ratios[2], ratios[1]))

@@ -39,7 +39,7 @@ func (s *settings) printOpenLoop() error {
 		return err
 	}
 	defer stop()
-	rounds, seconds := s.roundsForRatios(), 2*s.seconds
+	rounds, seconds := s.roundsForRatios(), 4*s.seconds
 	l := loader{s.loader, []string{"-one-thread", "-visitors", fmt.Sprint(visitors), "-rate", fmt.Sprint(openRate), "-conns", "64", "-duration", fmt.Sprintf("%ds", seconds)}}
 	writes := 0
 	err = interleave(servers, results, rounds, func(srv server) (measurement, error) {
@@ -68,11 +68,12 @@ func (s *settings) printOpenLoop() error {
 	fmt.Printf("### %s redirects/s, open loop, %s links\n\nMedians of %d rounds of %d s; a link was written every %v in Turnout's turns, %d in all. %s\n\n",
 		thousands(openRate), thousands(openLinks), rounds, seconds, openEvery, writes, ratioNote)
 	printLatencies(results)
-	t := table{header: []string{"server", "p99 × nginx", "p99.9 × nginx"}}
+	t := table{header: []string{"server", "p99 × nginx", "p99.9 × nginx", "p99 of the worst round"}}
 	base := results[slices.Index(servers, server(nginx))]
 	for _, r := range results {
-		t.add(r.name, r.against(base, func(m measurement) float64 { return m.P99 }).String(),
-			r.against(base, func(m measurement) float64 { return m.P999 }).String())
+		p99, p999 := func(m measurement) float64 { return m.P99 }, func(m measurement) float64 { return m.P999 }
+		_, worst := spread(r.rounds, p99) // a median would hide what a node does only now and then
+		t.add(r.name, r.against(base, p99).String(), r.against(base, p999).String(), fmt.Sprintf("%.2f ms", worst))
 	}
 	t.print()
 	return nil

@@ -48,7 +48,7 @@ func (s *settings) compare(n int, others ...server) ([]result, error) {
 	if err != nil {
 		return nil, err
 	}
-	fmt.Printf("### A redirect at %s links\n\nwrk with 64 keep-alive connections and a browser's head; medians of %d rounds of %d s. %s\n\n",
+	fmt.Printf("### A redirect at %s links\n\nwrk with 64 keep-alive connections and a browser's head; medians of %d rounds of %d s, without compressing the log. %s\n\n",
 		thousands(n), s.roundsForRatios(), s.seconds, ratioNote)
 	printCosts(results)
 	printLinks(n, results)
