@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -25,6 +26,12 @@ type cluster struct {
 	nodes []*peer
 	told  int
 	delay time.Duration // of statements
+}
+
+// pass lets d pass, and the managers finish what is due at that very moment.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
 }
 
 // A peer is one node of a cluster.

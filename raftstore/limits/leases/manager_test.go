@@ -26,7 +26,7 @@ func TestNewLimitIsAtHand(t *testing.T) {
 		c := newCluster(3)
 		c.run(t)
 		c.allow(1, 9000)
-		time.Sleep(soon + 2*gap)
+		pass(soon + 2*gap)
 		for i, p := range c.nodes {
 			if left := p.manager.Left(1, 1<<40); left == 0 || left > 9000/idleParts {
 				t.Errorf("node %d holds %d clicks, want some, but only what one without visitors needs", i, left)
@@ -46,7 +46,7 @@ func TestAwait(t *testing.T) {
 		for link := range uint64(20) {
 			c.allow(link+1, 1)
 			if link%2 == 1 {
-				time.Sleep(soon + gap/2) // the others have asked
+				pass(soon + gap/2) // the others have asked
 			}
 			start := time.Now()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -82,7 +82,7 @@ func TestAwaitOfALimitThatIsBack(t *testing.T) {
 		p.manager.Await(t.Context())
 		used := p.use(1, 1)
 		c.allow(1, 0)
-		time.Sleep(2 * sweepEvery)
+		pass(2 * sweepEvery)
 		c.allow(1, 30)
 		start := time.Now()
 		p.manager.Await(t.Context())
@@ -103,7 +103,7 @@ func TestAwaitOfALowerLimit(t *testing.T) {
 			p := c.nodes[0]
 			p.manager.Await(t.Context())
 			p.use(1, 1)
-			time.Sleep(2 * interval)
+			pass(2 * interval)
 			leased := p.manager.Left(1, 100)
 			for _, to := range []struct{ max, left uint64 }{{10, 1}, {2, 0}} {
 				c.allow(1, to.max)
@@ -127,14 +127,14 @@ func TestLastClicksGoWhereVisitorsAre(t *testing.T) {
 			c.run(t)
 			c.allow(1, max)
 			used := 0
-			for start := time.Now(); time.Since(start) < 20*time.Second; time.Sleep(10 * time.Millisecond) {
+			for start := time.Now(); time.Since(start) < 20*time.Second; pass(10 * time.Millisecond) {
 				used += c.nodes[2].use(1, 20)
 			}
 			if uint64(used) != max {
 				t.Errorf("%d of %d clicks got through", used, max)
 			}
 			told := c.statements()
-			for start := time.Now(); time.Since(start) < time.Minute; time.Sleep(10 * time.Millisecond) {
+			for start := time.Now(); time.Since(start) < time.Minute; pass(10 * time.Millisecond) {
 				c.nodes[2].use(1, 1)
 			}
 			if c.statements() != told {
@@ -150,9 +150,9 @@ func TestStatementsAreFew(t *testing.T) {
 		c := newCluster(3)
 		c.run(t)
 		c.allow(1, 10_000_000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		used := 0
-		for start := time.Now(); time.Since(start) < 10*time.Second; time.Sleep(time.Millisecond) {
+		for start := time.Now(); time.Since(start) < 10*time.Second; pass(time.Millisecond) {
 			used += c.nodes[0].use(1, 20)
 		}
 		if used != 200_000 {
@@ -161,7 +161,7 @@ func TestStatementsAreFew(t *testing.T) {
 		if c.statements() > 150 {
 			t.Errorf("%d statements in 10 s", c.statements())
 		}
-		time.Sleep(10 * time.Second)
+		pass(10 * time.Second)
 		if left := c.nodes[0].manager.Left(1, 1<<40); left > 2*10_000_000/idleParts {
 			t.Errorf("idle, the node still holds %d clicks", left)
 		}
@@ -173,14 +173,14 @@ func TestCutOffNodeStopsAndComesBack(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		c.nodes[0].setCut(true)
 		held := c.nodes[0].leased(1)
 		if n := c.nodes[0].use(1, 4000); uint64(n) != held || n == 0 {
 			t.Errorf("cut off, a node used %d clicks, want the %d that it held", n, held)
 		}
 		c.nodes[0].setCut(false)
-		time.Sleep(2 * lastRetry)
+		pass(2 * lastRetry)
 		if got := c.nodes[0].stated(1).Used; got != held {
 			t.Errorf("it stated %d clicks, want %d", got, held)
 		}
@@ -195,10 +195,10 @@ func TestSickNodeHoldsNothing(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		c.nodes[0].use(1, 10)
 		c.nodes[0].failLog(errCut)
-		time.Sleep(2 * interval)
+		pass(2 * interval)
 		if n := c.nodes[0].use(1, 10); n != 0 {
 			t.Errorf("a node that can't keep clicks used %d", n)
 		}
@@ -206,7 +206,7 @@ func TestSickNodeHoldsNothing(t *testing.T) {
 			t.Errorf("it stated %+v, want all returned but the 10 it used", got)
 		}
 		c.nodes[0].failLog(nil)
-		time.Sleep(2 * sweepEvery)
+		pass(2 * sweepEvery)
 		if n := c.nodes[0].use(1, 10); n != 10 {
 			t.Errorf("well again, it used %d clicks, want 10", n)
 		}
@@ -219,15 +219,15 @@ func TestUnloggedClick(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		p := c.nodes[0]
 		p.use(1, 10)
 		p.manager.Unlogged(1)
-		time.Sleep(2 * gap)
+		pass(2 * gap)
 		if got := p.stated(1); p.manager.Take(1, 1, 0) || got.Used != 10 || got.Returned != p.leased(1)-10 {
 			t.Errorf("a node that could not log a click stated %+v, want all returned", got)
 		}
-		time.Sleep(2 * sweepEvery)
+		pass(2 * sweepEvery)
 		if p.use(1, 10) != 10 {
 			t.Error("it has no new lease when its log is well")
 		}
@@ -239,24 +239,24 @@ func TestLoweredLimit(t *testing.T) {
 		c := newCluster(3)
 		c.run(t)
 		c.allow(1, 3000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		used := c.nodes[0].use(1, 30)
 		c.allow(1, 100)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		for range 100 {
 			for _, p := range c.nodes {
 				used += p.use(1, 10)
 			}
-			time.Sleep(50 * time.Millisecond)
+			pass(50 * time.Millisecond)
 		}
 		if used != 100 {
 			t.Errorf("lowered to 100, it was used %d times", used)
 		}
 		c.allow(1, 200)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		for range 100 {
 			used += c.nodes[1].use(1, 10)
-			time.Sleep(50 * time.Millisecond)
+			pass(50 * time.Millisecond)
 		}
 		if used != 200 {
 			t.Errorf("raised to 200, it was used %d times", used)
@@ -269,7 +269,7 @@ func TestReturn(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		c.nodes[0].use(1, 10)
 		if err := c.nodes[0].manager.Return(t.Context()); err != nil {
 			t.Fatal(err)
@@ -295,7 +295,7 @@ func TestLostSessionIsVoid(t *testing.T) {
 		c := newCluster(1)
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		p := c.nodes[0]
 		var before, after uint64
 		c.with(func() {
@@ -306,7 +306,7 @@ func TestLostSessionIsVoid(t *testing.T) {
 		if p.manager.Take(1, 1, 0) {
 			t.Error("a click was used of a lease that is void")
 		}
-		time.Sleep(time.Second)
+		pass(time.Second)
 		c.with(func() { after = p.session })
 		if after == before || after == 99 || p.use(1, 10) != 10 {
 			t.Errorf("no new session was begun: %d", after)

@@ -37,7 +37,7 @@ func TestVisitorsWithoutClicks(t *testing.T) {
 		"lowered and suspended": {
 			4000, 200,
 			func(c *cluster) { c.allow(1, 20); c.nodes[0].failLog(errCut) },
-			func(c *cluster) { c.allow(1, 4000); time.Sleep(2 * sweepEvery); c.nodes[0].failLog(nil) },
+			func(c *cluster) { c.allow(1, 4000); pass(2 * sweepEvery); c.nodes[0].failLog(nil) },
 			600,
 		},
 	} {
@@ -58,13 +58,13 @@ func TestVisitorsWithoutClicks(t *testing.T) {
 					used += come(1)
 				}
 				tt.begin(c)
-				time.Sleep(2 * sweepEvery)
+				pass(2 * sweepEvery)
 				told := c.statements()
 				used += come(4000)
 				if n := c.statements() - told; n > 4 || used != tt.used {
 					t.Errorf("there were %d statements and %d clicks while visitors came and got nothing for 20 s", n, used-tt.used)
 				}
-				time.Sleep(2 * sweepEvery) // no visitors any more, and then some again
+				pass(2 * sweepEvery) // no visitors any more, and then some again
 				come(1000)
 				tt.end(c)
 				used += come(600)
@@ -82,22 +82,22 @@ func TestLeaseAfterSuspension(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.allow(1, 100_000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		p := c.nodes[0]
 		p.failLog(errCut)
-		time.Sleep(2 * sweepEvery)
+		pass(2 * sweepEvery)
 		p.use(1, 1)
-		time.Sleep(4 * sweepEvery)
+		pass(4 * sweepEvery)
 		for range 10_000 {
 			p.use(1, 1)
-			time.Sleep(10 * time.Millisecond)
+			pass(10 * time.Millisecond)
 		}
 		p.failLog(nil)
 		held := uint64(0)
 		for range 300 {
 			p.use(1, 1)
 			held = max(held, p.manager.Left(1, 1<<40))
-			time.Sleep(10 * time.Millisecond)
+			pass(10 * time.Millisecond)
 		}
 		if held == 0 || held > 2000 {
 			t.Errorf("well again, a node with 100 visitors a second held %d clicks", held)
@@ -108,7 +108,7 @@ func TestLeaseAfterSuspension(t *testing.T) {
 // Nobody waits for a lease that must hold nothing, nor does anything go on for their sake.
 func TestAwaitWithoutClicks(t *testing.T) {
 	for name, begin := range map[string]func(c *cluster){
-		"suspended":  func(c *cluster) { c.nodes[0].failLog(errCut); time.Sleep(2 * sweepEvery); c.allow(1, 10) },
+		"suspended":  func(c *cluster) { c.nodes[0].failLog(errCut); pass(2 * sweepEvery); c.allow(1, 10) },
 		"taken away": func(c *cluster) { c.nodes[0].manager.Set(Account{Link: 1, Revoked: true}) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -122,13 +122,13 @@ func TestAwaitWithoutClicks(t *testing.T) {
 				if took := time.Since(start); took > 0 {
 					t.Errorf("waited for %v", took)
 				}
-				time.Sleep(10 * time.Second)
+				pass(10 * time.Second)
 				if n := c.statements() - told; n > 4 {
 					t.Errorf("there were %d statements in 10 s", n)
 				}
 				p.failLog(nil)
 				c.allow(1, 10)
-				time.Sleep(2 * sweepEvery)
+				pass(2 * sweepEvery)
 				if item := p.stated(1); item.Want == 0 || item.Need != 0 {
 					t.Errorf("when it was over, %+v was stated, want no need: nobody waits", item)
 				}
@@ -144,7 +144,7 @@ func TestReturnAmongVisitors(t *testing.T) {
 		c.delay = 5 * time.Millisecond
 		c.run(t)
 		c.allow(1, 4000)
-		time.Sleep(time.Second)
+		pass(time.Second)
 		p := c.nodes[0]
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		var visitors sync.WaitGroup
@@ -200,7 +200,7 @@ func TestReturnAfterAwait(t *testing.T) {
 		c := newCluster(2)
 		c.run(t)
 		c.nodes[0].failLog(errCut)
-		time.Sleep(2 * sweepEvery)
+		pass(2 * sweepEvery)
 		c.allow(1, 10)
 		c.nodes[0].manager.Await(t.Context())
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
