@@ -59,7 +59,7 @@ func carried(h http.Header) (principal, error) {
 	by, ok := parsePrincipal(h.Get(principalHeader))
 	by.via = h.Get(forwardedHeader)
 	if !ok || by.via == "" {
-		return principal{}, newProblem(kindUnauthorized, "a call between nodes says in %s and %s who made it, and which node took it", principalHeader, forwardedHeader)
+		return principal{}, newProblem(kindUnauthorized, "a call between nodes needs the headers %s and %s, which name the caller and the forwarding node", principalHeader, forwardedHeader)
 	}
 	return by, nil
 }
@@ -170,7 +170,7 @@ func (s *Server) authorize(t *route, p principal) error {
 			return nil
 		}
 		s.metrics.authFailures.WithLabelValues("scope").Inc()
-		return newProblem(kindForbidden, "the token is bound to tags or domains, and this is about more than their links")
+		return newProblem(kindForbidden, "the token is bound to tags or domains, and this call isn't limited to their links")
 	}
 	s.metrics.authFailures.WithLabelValues("scope").Inc()
 	want := words(t.scopes)

@@ -99,7 +99,7 @@ func lengthOf(p netip.Prefix) string {
 }
 
 // wantBan says what can be banned.
-const wantBan = "want an IPv4 address like 203.0.113.7, or an IPv6 /64 like 2001:db8:1:2::/64; wider networks belong into the block list of the fraud policy"
+const wantBan = "want an IPv4 address like 203.0.113.7, or an IPv6 /64 like 2001:db8:1:2::/64; wider networks belong in the block list of the fraud policy"
 
 // banInput is what is to be banned by hand.
 type banInput struct {
@@ -140,7 +140,7 @@ func (s *Server) createBan(w *reply, r *request) error {
 	defer cancel()
 	b, created, index, err := s.o.Store.PutBan(ctx, b)
 	if errors.Is(err, bans.ErrTooMany) {
-		return newProblem(kindTooManyBans, "the maximum number of addresses is banned manually; block networks in the fraud policy instead")
+		return newProblem(kindTooManyBans, "the limit of manual bans has been reached; block networks in the fraud policy instead")
 	}
 	if err != nil {
 		return err

@@ -190,7 +190,7 @@ func (s *Server) timeAsked(r *request) (time.Time, error) {
 	}
 	settings, _ := s.o.Store.SettingsWithRevision()
 	if days := settings.HistoryDaysOr(raftstore.DefaultHistoryDays); at.Before(now.AddDate(0, 0, -days)) {
-		return at, newProblem(kindBadParameter, "at: changes are kept for %d days, as history_days of the settings says", days).at("at", r.query.Get("at"))
+		return at, newProblem(kindBadParameter, "at: changes are kept for %d days, according to the setting history_days", days).at("at", r.query.Get("at"))
 	}
 	return at, nil
 }
@@ -232,7 +232,7 @@ func (s *Server) undoChange(w *reply, r *request) error {
 	case errors.Is(err, raftstore.ErrNotFound):
 		return newProblem(kindNotFound, "change %s not found, or no longer kept", clip(r.param)).at("id", r.param)
 	case errors.Is(err, raftstore.ErrNotLinks):
-		return newProblem(kindForbidden, "the change is about settings, which takes a token with the scope %s", Admin)
+		return newProblem(kindForbidden, "the change is about settings, which requires a token with the scope %s", Admin)
 	case err != nil:
 		return err
 	}
@@ -258,7 +258,7 @@ func (s *Server) restoreLink(w *reply, r *request) error {
 	res, err := s.o.Store.RestoreLink(ctx, k)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFound):
-		return newProblem(kindNotFound, "history knows no %s link %q on the domain %q", k.Match, clip(k.Slug), k.Domain).at("slug", k.Slug)
+		return newProblem(kindNotFound, "the history has no %s link %q on the domain %q", k.Match, clip(k.Slug), k.Domain).at("slug", k.Slug)
 	case errors.Is(err, raftstore.ErrExists):
 		return newProblem(kindExists, "the %s link %q is on the domain %q already; delete or rename it first", k.Match, clip(k.Slug), k.Domain).at("slug", k.Slug)
 	case err != nil:

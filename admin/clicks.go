@@ -47,7 +47,7 @@ func (s *Server) readClicks(w *reply, r *request) error {
 func (s *Server) after(r *request, otherwise uint64) (uint64, error) {
 	after, err := r.number("after", 0, math.MaxInt64, otherwise)
 	if last := s.o.Clicks.Last(); err == nil && after > last {
-		err = newProblem(kindBadParameter, "after: the log of node %s has only come to %d, so that is an offset of another log; begin with 0", s.o.NodeID, last).at("after", r.query.Get("after"))
+		err = newProblem(kindBadParameter, "after: the log of node %s ends at %d, so this offset is from another log; start from 0", s.o.NodeID, last).at("after", r.query.Get("after"))
 	}
 	return after, err
 }

@@ -54,7 +54,7 @@ func (e *Erasure) check(most int) error {
 	for field, list := range map[string][]string{"click_ids": e.ClickIDs, "visitors": e.Visitors, "ip_keys": e.AddressKeys} {
 		for i, name := range list {
 			if list[i] = strings.ToLower(strings.TrimSpace(name)); len(list[i]) < 8 {
-				return newProblem(kindInvalid, "%s: %q is too short to be one", field, clip(name)).at(field, name)
+				return newProblem(kindInvalid, "%s: %q is too short, want at least 8 characters", field, clip(name)).at(field, name)
 			}
 		}
 		total += len(list)

@@ -28,15 +28,15 @@ func toProblem(err error) *problem {
 	case errors.As(err, &size):
 		return newProblem(kindTooLarge, "the body is larger than %d bytes", size.Limit)
 	case errors.As(err, &newer):
-		p := newProblem(kindNewerLinks, "links of the scope written since the import began: %d; overwrite_newer=true overwrites them", newer.Total)
+		p := newProblem(kindNewerLinks, "links in scope that were written since the import began: %d; overwrite_newer=true overwrites them", newer.Total)
 		p.Links, p.Total = namesOf(newer.Keys), newer.Total
 		return p
 	case errors.Is(err, raftstore.ErrSettingsChanged):
-		return newProblem(kindNewerSettings, "the settings that the links of the file need were read before; repeat the import")
+		return newProblem(kindNewerSettings, "settings that the file's links need have changed since the import read them; repeat the import")
 	case errors.Is(err, raftstore.ErrEmptyReplacement):
 		return newProblem(kindEmptySet, "the file has no links; to replace anyway, set allow_empty=true")
 	case errors.Is(err, raftstore.ErrNotFresh):
-		return newProblem(kindNotFresh, "this one already has links, tokens, domains, settings or conversions; nothing was changed")
+		return newProblem(kindNotFresh, "this cluster already has links, tokens, domains, settings or conversions; nothing was changed")
 	case errors.Is(err, raftstore.ErrReplacing):
 		return newProblem(kindBusy, "%s", err).retry(5 * time.Second)
 	case errors.Is(err, raftstore.ErrNotFound):

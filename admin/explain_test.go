@@ -126,13 +126,13 @@ func TestExplainRefuses(t *testing.T) {
 		{"bare", ok + "&bare=maybe", "", "bare", "true or false"},
 		{"two URLs", ok + "&url=https://go.example.com/b", "", "url", "2 times"},
 		{"all nodes", ok + "&node=all", "", "node", "one node"},
-		{"another member", ok, `{"links":{}}`, "links", "not known"},
+		{"another member", ok, `{"links":{}}`, "links", "unknown field"},
 		{"a link that is none", ok, `{"link":[]}`, "link", "want an object"},
 		{"a link without a target", ok, `{"link":{"slug":"a"}}`, "link.target", "link.target"},
 		{"a rule", ok, `{"link":{"slug":"a","target":"https://t.example/","rules":[{"when":{"country":["Utopia"]},"target":"https://t.example/"}]}}`, "link.rules[0].when.country[0]", "Utopia"},
 		{"a policy", ok, `{"policy":{"suspect":1000}}`, "policy.suspect", "1000"},
 		{"the target of a policy", ok, `{"policy":{"action":"reroute","target":"javascript:alert(1)"}}`, "policy.target", "javascript"},
-		{"a member of a policy", ok, `{"policy":{"signals":{"rate_ip":{"ovr":1}}}}`, "policy.signals.rate_ip.ovr", "not known"},
+		{"a member of a policy", ok, `{"policy":{"signals":{"rate_ip":{"ovr":1}}}}`, "policy.signals.rate_ip.ovr", "not a known field"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

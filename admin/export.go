@@ -58,7 +58,7 @@ func (s *Server) newExporter(r *request) (*exporter, error) {
 	}
 	for _, name := range []string{"status", "skip"} {
 		if r.query.Has(name) && !e.format.Foreign() && !(name == "skip" && e.format == linkfile.XLSX) {
-			return nil, newProblem(kindBadParameter, "%s: is of no use with format %v, which holds every link", name, e.format).at(name, r.query.Get(name))
+			return nil, newProblem(kindBadParameter, "%s: has no effect with format %v, which holds every link", name, e.format).at(name, r.query.Get(name))
 		}
 	}
 	if e.at, err = s.timeAsked(r); err != nil {

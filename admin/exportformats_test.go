@@ -151,15 +151,15 @@ func TestExportOfADefault(t *testing.T) {
 // What a domain was told and the file cannot say is named, like links.
 func TestExportNamesSettings(t *testing.T) {
 	for _, tt := range []struct{ settings, query, want string }{
-		{`{"case":"exact"}`, "format=nginx-map", "case is exact, and where the file is used it is fold"},
+		{`{"case":"exact"}`, "format=nginx-map", "case is exact, but the file would be used with fold"},
 		{`{"case":"exact"}`, "format=haproxy-map", ""},
-		{`{"case":"fold"}`, "format=haproxy-map", "its case is fold, and where the file is used it is exact; export with case=fold"},
+		{`{"case":"fold"}`, "format=haproxy-map", "its case is fold, but the file would be used with exact; export with case=fold"},
 		{`{"case":"fold"}`, "format=haproxy-map&case=fold", ""},
-		{`{"case":"fold"}`, "format=cloudflare-bulk", "its case is fold, and where the file is used it is exact"},
-		{`{"slug_from":"last_segment"}`, "format=haproxy-map", "its slug_from is last_segment, and where the file is used it is path"},
+		{`{"case":"fold"}`, "format=cloudflare-bulk", "its case is fold, but the file would be used with exact"},
+		{`{"slug_from":"last_segment"}`, "format=haproxy-map", "its slug_from is last_segment, but the file would be used with path"},
 		{`{"slug_from":"last_segment"}`, "format=workers-kv", "export with slug_from=last_segment"},
 		{`{"slug_from":"last_segment"}`, "format=workers-kv&slug_from=last_segment", ""},
-		{`{"default_target":"https://d.com/"}`, "format=workers-kv", "its default_target is https://d.com/, for which the file has no place"},
+		{`{"default_target":"https://d.com/"}`, "format=workers-kv", "its default_target is https://d.com/, which the file can't hold"},
 		{`{"default_target":"https://d.com/"}`, "format=workers-kv&prefix=a", ""},
 		{`{"default_target":"https://d.com/"}`, "format=nginx-map", ""},
 		{`{"default_target":"https://d.com/","case":"exact"}`, "format=ndjson", ""},

@@ -50,7 +50,7 @@ func (e *exporter) defaultOf(domain string) (target *string, status int) {
 // tryDefault says why a map of nginx cannot hold a default target.
 func tryDefault(o linkfile.Options, status int) error {
 	if want := cmp.Or(o.Status, 302); status != want {
-		return fmt.Errorf("default_status is %d and the map is of links with %d", status, want)
+		return fmt.Errorf("default_status is %d but the map is for links with status %d", status, want)
 	}
 	out, err := linkfile.Create(linkfile.NginxMap, io.Discard, o)
 	if err == nil {
@@ -80,7 +80,7 @@ func (e *exporter) checkSettings() {
 		}
 		target, _ := e.defaultOf(domain)
 		if held := e.format == linkfile.NginxMap && domain == e.fileDomain(); target != nil && !e.isPart() && !held {
-			e.leaveOut(linkName{Domain: domain, Error: fmt.Sprintf("its default_target is %s, for which the file has no place", clip(*target))})
+			e.leaveOut(linkName{Domain: domain, Error: fmt.Sprintf("its default_target is %s, which the file can't hold", clip(*target))})
 		}
 	}
 }
@@ -96,7 +96,7 @@ func orIfSet[T comparable](own, cluster, usual *T) *T {
 // lose lists a setting that is another one where the file is used. Formats have a
 // parameter for it.
 func (e *exporter) lose(domain, setting string, said, need fmt.Stringer, formats ...linkfile.Format) {
-	text := fmt.Sprintf("its %s is %s, and where the file is used it is %s", setting, said, need)
+	text := fmt.Sprintf("its %s is %s, but the file would be used with %s", setting, said, need)
 	if slices.Contains(formats, e.format) {
 		text += fmt.Sprintf("; export with %s=%s", setting, said)
 	}

@@ -60,9 +60,9 @@ func (s *Server) destination(r *request) (to string, err error) {
 	case to == s.o.NodeID || r.by.via == "":
 		return to, nil
 	case r.route.leader:
-		return "", newProblem(kindNoLeader, "node %q took node %q for the leader, which takes %q for it", r.by.via, s.o.NodeID, to).retry(time.Second)
+		return "", newProblem(kindNoLeader, "node %q forwarded the call to node %q as the leader, but that node thinks %q is the leader", r.by.via, s.o.NodeID, to).retry(time.Second)
 	}
-	return "", newProblem(kindNoAnswer, "node %q asked node %q for what is node %q's", r.by.via, s.o.NodeID, to).retry(time.Second)
+	return "", newProblem(kindNoAnswer, "node %q asked node %q for data that belongs to node %q", r.by.via, s.o.NodeID, to).retry(time.Second)
 }
 
 // members returns the ids of all nodes.
@@ -192,7 +192,7 @@ func (r *request) afterPart() string {
 	if r.route.wholeBody || q.Get("mode") == "replace" || q.Get("strict") == "true" || q.Get("dry_run") == "true" {
 		return "nothing was changed"
 	}
-	return "what came before may have been applied"
+	return "the part that was received may have been applied"
 }
 
 // outgoing returns the call as it is made on another node.
@@ -318,7 +318,7 @@ func (s *Server) passAnswer(ctx context.Context, w *reply, r *request, res peerA
 				s.awaitLeases(r)
 			}
 		} else if done {
-			p := newProblem(kindOutcomeUnknown, "node %q did it, as of index %d, which this node has not applied yet; a read with min_index=%d waits for it", r.to, index, index)
+			p := newProblem(kindOutcomeUnknown, "node %q made the change at index %d, which this node has not applied yet; a read with min_index=%d waits for it", r.to, index, index)
 			p.cause = err
 			s.metrics.forwarded.WithLabelValues("unshown").Inc()
 			return p

@@ -302,7 +302,7 @@ func TestForwardedImportStalls(t *testing.T) {
 // A file that is cut off before a follower is cut off for the leader, and the follower
 // says what that means. A repeat is taken at once.
 func TestForwardedImportCutOff(t *testing.T) {
-	const none, some = "nothing was changed", "what came before may have been applied"
+	const none, some = "nothing was changed", "the part that was received may have been applied"
 	for path, want := range map[string]string{
 		"/v1/import?format=ndjson":                           some,
 		"/v1/import?format=ndjson&mode=merge&strict=false":   some,

@@ -203,7 +203,7 @@ func (in *importer) strictly(body io.Reader, length int64) error {
 func (in *importer) blame(err error) error {
 	then := "nothing was changed"
 	if n := &in.result; !in.dryRun && (n.Created+n.Updated+n.Unchanged > 0 || len(n.Settings) > 0) {
-		then = "the counted changes were made, later ones weren't"
+		then = "the changes counted here were made, later ones weren't"
 	}
 	var format *linkfile.FormatError
 	var option *linkfile.OptionError

@@ -69,7 +69,7 @@ func (in *importer) warnOfEqualPriorities() error {
 		}
 		if other, ok := there[e.priority]; ok {
 			in.warn(e.at, fmt.Errorf(
-				"the expression has the priority %d, like %q, which is already in the domain %s; of equal ones, the first created is tried first",
+				"the expression has the priority %d, like %q, which is already in the domain %s; with equal priorities, the oldest is tried first",
 				e.priority, other, e.key.Domain))
 		}
 	}
@@ -112,7 +112,7 @@ func (in *importer) warnOfOrder() error {
 		at := rank{e.key.Domain, e.priority}
 		if last := latest[at]; number < last.number {
 			in.warn(e.at, fmt.Errorf("the expression is tried before %q, which comes earlier in the file and also has the priority %d: "+
-				"of equal ones, the first created is tried first; give them different priorities", clip(last.slug), e.priority))
+				"with equal priorities, the oldest is tried first; give them different priorities", clip(last.slug), e.priority))
 			continue
 		}
 		latest[at] = created{number, e.key.Slug}

@@ -54,7 +54,7 @@ func (in *importer) mayChange(domain string) error {
 	if in.by.may(adminOnly) {
 		return nil
 	}
-	p := newProblem(kindForbidden, "the file's links need other settings of the domain %q; to change them, you need a token with the scope %s", domain, Admin)
+	p := newProblem(kindForbidden, "the file's links need different settings for the domain %q; to change them, you need a token with the scope %s", domain, Admin)
 	p.Scopes = words(adminOnly)
 	return p
 }

@@ -328,7 +328,7 @@ func TestReadsWaitForAnIndex(t *testing.T) {
 	req := a.request(ctx, call{method: "GET", path: "/v1/links?min_index=101"})
 	a.server.ServeHTTP(rec, req)
 	got = answer{rec.Code, rec.Header(), rec.Body.String()}.want(t, 503, "stale")
-	if !strings.Contains(got.body, "index 101 is wanted, and this node has applied 100") || got.header.Get("Retry-After") == "" {
+	if !strings.Contains(got.body, "index 101 was requested, but this node has only applied 100") || got.header.Get("Retry-After") == "" {
 		t.Errorf("got %s", got.body)
 	}
 }
@@ -427,7 +427,7 @@ func TestRepairedTargetIsTold(t *testing.T) {
 	got := a.put("/v1/links/a", `{"target":"bücher.example/?a=1&amp;b=2"}`).want(t, 201, "")
 	for _, want := range []string{
 		`"target":"https://xn--bcher-kva.example/?a=1&amp;b=2"`,
-		`"notices":["target: \"bücher.example/?a=1&amp;b=2\" was made \"https://xn--bcher-kva.example/?a=1&amp;b=2\"","target: `,
+		`"notices":["target: \"bücher.example/?a=1&amp;b=2\" was changed to \"https://xn--bcher-kva.example/?a=1&amp;b=2\"","target: `,
 	} {
 		if !strings.Contains(strings.ReplaceAll(got.body, `\u0026`, "&"), want) {
 			t.Errorf("%s is not in %s", want, got.body)

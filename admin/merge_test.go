@@ -68,7 +68,7 @@ func TestClicksOfOtherNodes(t *testing.T) {
 func TestOffsetsOfAnotherLog(t *testing.T) {
 	c := newFakeCluster(t, "a", "b", "c")
 	for _, path := range []string{"/v1/clicks?node=b&after=4", "/v1/clicks/tail?after=4", "/v1/clicks/tail?node=b&after=4"} {
-		if got := c.do("a", call{method: "GET", path: path}).want(t, 400, "bad-parameter"); !strings.Contains(got.body, "has only come to 3") {
+		if got := c.do("a", call{method: "GET", path: path}).want(t, 400, "bad-parameter"); !strings.Contains(got.body, "ends at 3") {
 			t.Errorf("%s: %s does not say how far the log is", path, got.body)
 		}
 	}

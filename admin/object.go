@@ -38,7 +38,7 @@ func parseObject(b []byte) (object, error) {
 	}
 	var o object
 	if err := json.Unmarshal(b, &o); err != nil || o == nil {
-		return nil, malformed(b, 0, "the body is no object, want {…}")
+		return nil, malformed(b, 0, "the body is not a JSON object, want {…}")
 	}
 	return o, nil
 }
@@ -57,7 +57,7 @@ func checkJSON(b []byte) error {
 		return tokenError(b, dec, err)
 	}
 	if rest := bytes.TrimLeft(b[end:], " \t\r\n"); len(rest) > 0 {
-		return malformed(b, int64(len(b)-len(rest))+1, "something follows the object")
+		return malformed(b, int64(len(b)-len(rest))+1, "unexpected data after the object")
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (o object) into(v any) error {
 		f, known := fields[name]
 		if !known {
 			known := slices.Sorted(maps.Keys(fields))
-			return newProblem(kindInvalid, "%s: is not known here, there is %s%s", clip(name), oneOf(known), spelling.Hint(name, known)).at(clip(name), string(o[name]))
+			return newProblem(kindInvalid, "%s: unknown field; valid fields: %s%s", clip(name), oneOf(known), spelling.Hint(name, known)).at(clip(name), string(o[name]))
 		}
 		if err := json.Unmarshal(o[name], f.Addr().Interface()); err != nil {
 			return newProblem(kindInvalid, "%s: want %s", name, describe(f.Type())).at(name, string(o[name]))

@@ -78,7 +78,7 @@ func (r *request) precondition(current func() (uint64, error)) (raftstore.Precon
 		return p, err
 	}
 	if none.given && match.given {
-		return p, newProblem(kindBadParameter, "If-Match and If-None-Match cannot both hold").at("If-None-Match", "*")
+		return p, newProblem(kindBadParameter, "If-Match and If-None-Match can't be used together").at("If-None-Match", "*")
 	}
 	p.IfAbsent, p.IfPresent = none.any, match.any
 	if !match.given || match.any {
@@ -107,7 +107,7 @@ func (r *request) explainConflict(err error) error {
 	if v == "" {
 		return err // the store's own condition
 	}
-	p := newProblem(kindPreconditionFailed, "%s: there is nothing that has a revision", name).at(name, v)
+	p := newProblem(kindPreconditionFailed, "%s: the resource doesn't exist, so it has no revision", name).at(name, v)
 	now, lookup := r.current()
 	if lookup != nil && !errors.Is(lookup, raftstore.ErrNotFound) {
 		return err

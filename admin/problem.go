@@ -66,7 +66,7 @@ var (
 	kindInternal            = kind{"internal", http.StatusInternalServerError, "The node could not do this; its log says why"}
 	kindNoLeader            = kind{"no-leader", http.StatusServiceUnavailable, "No leader is reachable; nothing was changed"}
 	kindNoAnswer            = kind{"no-answer", http.StatusServiceUnavailable, "The requested node doesn't respond; nothing was changed"}
-	kindFenced              = kind{"fenced", http.StatusServiceUnavailable, "This node's storage hangs or has failed; nothing was changed"}
+	kindFenced              = kind{"fenced", http.StatusServiceUnavailable, "This node's storage is stuck or has failed; nothing was changed"}
 	kindOutcomeUnknown      = kind{"outcome-unknown", http.StatusServiceUnavailable, "The write may or may not have happened"}
 	kindStale               = kind{"stale", http.StatusServiceUnavailable, "This node has not applied the index yet"}
 	kindGivenUp             = kind{"given-up", http.StatusServiceUnavailable, "The replacement was canceled; nothing was replaced"}

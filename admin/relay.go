@@ -23,7 +23,7 @@ type relayedBody struct {
 	err     error // that ended it
 }
 
-var errAnswered = errors.New("the call is answered")
+var errAnswered = errors.New("the call has already been answered")
 
 // Read is called by whoever sends the body on.
 func (b *relayedBody) Read(p []byte) (int, error) {

@@ -98,7 +98,7 @@ func (r *replacement) judgeRepeated(b *batch, repeated []int) {
 	}
 }
 
-var errRepeated = errors.New("the link is in the file twice; in a replacement it may be there once")
+var errRepeated = errors.New("the link is in the file twice; a replacement allows each link only once")
 
 // predict says what the replacement would do.
 func (r *replacement) predict() error {

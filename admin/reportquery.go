@@ -107,10 +107,10 @@ func (p *reporter) parseBy(text string) error {
 		case slices.Contains(linkDimensions, name):
 			place = &p.link
 		case !isClickDimension(name):
-			return newProblem(kindBadParameter, "by: %q is none of %s", clip(name), oneOf(dimensions())).at("by", text)
+			return newProblem(kindBadParameter, "by: %q is not one of %s", clip(name), oneOf(dimensions())).at("by", text)
 		}
 		if *place != "" || len(p.by) == 2 {
-			return newProblem(kindBadParameter, "by: want one, or one with a time, link, tag or domain, such as country,day").at("by", text)
+			return newProblem(kindBadParameter, "by: want one dimension, optionally combined with a time, link, tag or domain, such as country,day").at("by", text)
 		}
 		*place = name
 		p.by = append(p.by, name)

@@ -59,11 +59,11 @@ func (r *request) parseQuery() error {
 	known := r.route.parameters()
 	for name, values := range q {
 		if !slices.Contains(known, name) && !r.route.anyQuery {
-			p := newProblem(kindUnknownParameter, "parameter %q is not known here, there is %s%s", clip(name), oneOf(known), spelling.Hint(name, known))
+			p := newProblem(kindUnknownParameter, "unknown parameter %q; valid parameters: %s%s", clip(name), oneOf(known), spelling.Hint(name, known))
 			return p.at(clip(name), values[0])
 		}
 		if len(values) > 1 && name != r.route.repeats {
-			return newProblem(kindBadParameter, "parameter %q is there %d times", name, len(values)).at(name, values[1])
+			return newProblem(kindBadParameter, "parameter %q is given %d times", name, len(values)).at(name, values[1])
 		}
 	}
 	r.query = q
@@ -234,7 +234,7 @@ func (s *Server) behind(want uint64, err error) error {
 	if !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("wait for index %d: %w", want, readError(err))
 	}
-	p := newProblem(kindStale, "min_index: index %d is wanted, and this node has applied %d", want, s.o.Store.AppliedIndex())
+	p := newProblem(kindStale, "min_index: index %d was requested, but this node has only applied %d", want, s.o.Store.AppliedIndex())
 	p.cause = err
 	return p.at("min_index", strconv.FormatUint(want, 10)).retry(time.Second)
 }

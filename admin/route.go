@@ -106,12 +106,12 @@ func find(r *http.Request) (*route, string, error) {
 		return t, param, nil
 	}
 	if allow == nil {
-		return nil, "", newProblem(kindNoSuchPath, "there is no path %q here; /openapi.yaml lists all", clip(path))
+		return nil, "", newProblem(kindNoSuchPath, "path %q not found; /openapi.yaml lists all paths", clip(path))
 	}
 	if slices.Contains(allow, http.MethodGet) {
 		allow = append(allow, http.MethodHead)
 	}
-	p := newProblem(kindMethodNotAllowed, "%s is not known here, there is %s", clip(r.Method), oneOf(allow))
+	p := newProblem(kindMethodNotAllowed, "%s is not allowed on this path; allowed methods: %s", clip(r.Method), oneOf(allow))
 	p.allow = strings.Join(allow, ", ")
 	return nil, "", p
 }

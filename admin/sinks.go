@@ -91,14 +91,14 @@ func (s *Server) rewindSink(w *reply, r *request) error {
 	case (in.Offset == nil) == (in.Time == nil):
 		return newProblem(kindInvalid, "want either offset or time").at("offset", "")
 	case in.Offset != nil && *in.Offset == 0:
-		return newProblem(kindInvalid, "offset: want at least 1, the first record's").at("offset", "0")
+		return newProblem(kindInvalid, "offset: want at least 1, the offset of the first record").at("offset", "0")
 	case in.Offset != nil:
 		if r.query.Get("node") == allNodes {
 			return newProblem(kindInvalid, "offset: each node has its own offsets; want time, or one node").at("offset", strconv.FormatUint(*in.Offset, 10))
 		}
 		to.Offset = *in.Offset
 	case in.Time.IsZero():
-		return newProblem(kindInvalid, "time: want a time of this age").at("time", in.Time.Format(time.RFC3339))
+		return newProblem(kindInvalid, "time: want a real time, such as 2026-11-27T00:00:00Z").at("time", in.Time.Format(time.RFC3339))
 	default:
 		to.Time = *in.Time
 	}

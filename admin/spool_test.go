@@ -73,7 +73,7 @@ func TestImportStopsBeforeTheDiskIsFull(t *testing.T) {
 		fmt.Fprintf(&file, "{\"slug\":\"%d\",\"target\":\"https://e.com/\"}\n", i)
 	}
 	got := a.do(call{method: "POST", path: "/v1/import", body: file.String(), header: ndjson}).want(t, 507, "no-space")
-	if !strings.Contains(got.body, fmt.Sprintf(`"created":%d`, admin.BatchLinks)) || !strings.Contains(got.body, "the counted changes were made") {
+	if !strings.Contains(got.body, fmt.Sprintf(`"created":%d`, admin.BatchLinks)) || !strings.Contains(got.body, "the changes counted here were made") {
 		t.Errorf("got %s", got.body)
 	}
 }

@@ -92,7 +92,7 @@ func (s *Server) statsLink(r *request, k link.Key) (*link.Link, error) {
 	number, bad := strconv.ParseUint(text, 10, 64)
 	switch {
 	case bad != nil || number == 0:
-		return nil, newProblem(kindBadParameter, "number: want a link's number, as link_number of a click id tells").at("number", text)
+		return nil, newProblem(kindBadParameter, "number: want a link's number, such as the link_number of a click id").at("number", text)
 	case err == nil && l.Number == number:
 		return l, nil
 	case !r.by.bound.Empty():
@@ -180,7 +180,7 @@ func (r *request) statsRange(now time.Time) (step stats.Step, since time.Time, e
 		since = oldest
 	}
 	if step == stats.Hourly && now.Sub(since) > maxSteps*time.Hour && r.by.via == "" {
-		return "", since, newProblem(kindBadParameter, "since: steps of an hour go back %d hours at most; want step=day, or less time", maxSteps).at("since", text)
+		return "", since, newProblem(kindBadParameter, "since: hourly steps go back %d hours at most; want step=day, or a shorter period", maxSteps).at("since", text)
 	}
 	return step, since, nil
 }

@@ -42,7 +42,7 @@ func readBinding(o object) (*raftstore.PostbackBinding, error) {
 		return nil, nil
 	}
 	if len(o) == 0 {
-		return nil, newProblem(kindInvalid, "postback: is empty; leave it out for a token that is bound to nothing").at("postback", "{}")
+		return nil, newProblem(kindInvalid, "postback: is empty; leave it out for a token without restrictions").at("postback", "{}")
 	}
 	var in bindingInput
 	if err := o.into(&in); err != nil {
@@ -54,7 +54,7 @@ func readBinding(o object) (*raftstore.PostbackBinding, error) {
 	for _, field := range slices.Sorted(maps.Keys(o)) {
 		switch n := sizes[field]; {
 		case n == 0:
-			return nil, badBinding(field, "is empty; leave it out for a token that it does not narrow")
+			return nil, badBinding(field, "is empty; leave it out if you don't want this restriction")
 		case n > raftstore.MaxBoundNames:
 			return nil, badBinding(field, "has %d entries, want at most %d", n, raftstore.MaxBoundNames)
 		}
@@ -126,14 +126,14 @@ func (in *newTokenInput) links() (*raftstore.LinkBinding, error) {
 		if !slices.Contains(boundScopes, Scope(v)) {
 			text := "%s: a token that is bound to links may have the scopes %s, not %s"
 			if Scope(v) == Postback {
-				text += "; what it may report is narrowed by the field postback, of a token of its own"
+				text += "; to restrict postbacks, create a separate token with the field postback"
 			}
 			return nil, newProblem(kindInvalid, text, field, oneOf(words(boundScopes)), v).at(field, "")
 		}
 	}
 	for i, list := range [][]string{in.Tags, in.Domains} {
 		if field := []string{"tags", "domains"}[i]; list != nil && (len(list) == 0 || len(list) > raftstore.MaxBoundNames) {
-			return nil, newProblem(kindInvalid, "%s: has %d entries, want 1 to %d; leave it out for a token that it does not narrow", field, len(list), raftstore.MaxBoundNames).at(field, "")
+			return nil, newProblem(kindInvalid, "%s: has %d entries, want 1 to %d; leave it out if you don't want this restriction", field, len(list), raftstore.MaxBoundNames).at(field, "")
 		}
 	}
 	b := &raftstore.LinkBinding{}

@@ -40,7 +40,7 @@ func (b *logBuffer) lines() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.DeleteFunc(strings.Split(b.buf.String(), "\n"), func(line string) bool {
-		return line == "" || strings.Contains(line, "ring of the click log taken over")
+		return line == "" || strings.Contains(line, "recovered the click log's ring")
 	})
 }
 
@@ -106,7 +106,7 @@ func TestStall(t *testing.T) {
 		if l.Stalled() || l.UnsyncedAge() != 0 || l.Health() != nil || l.Durable() != 2 {
 			t.Errorf("after the thaw: stalled %v, age %v, health %v, durable %d", l.Stalled(), l.UnsyncedAge(), l.Health(), l.Durable())
 		}
-		logs.want(t, "WARN click log has not been synced", "ERROR click log has not been synced", "INFO click log is synced again")
+		logs.want(t, "WARN click log has not been synced", "ERROR click log has not been synced", "INFO syncing the click log works again")
 		if err := l.Close(); err != nil {
 			t.Fatal(err)
 		}

@@ -117,7 +117,7 @@ func (b *block) unfold(dst, folded []byte, seed uint32) ([]byte, error) {
 		folded = folded[n+int(length):]
 	}
 	if n := len(dst) - begin; len(folded) > 0 || n != b.size {
-		return nil, fmt.Errorf("%w: it stands for %d bytes and yields %d", errBadBlock, b.size, n)
+		return nil, fmt.Errorf("%w: it should unpack to %d bytes, but unpacks to %d", errBadBlock, b.size, n)
 	}
 	return dst, nil
 }
@@ -144,7 +144,7 @@ func (c *codec) open(b *block, dst []byte, folded *[]byte, seed uint32) ([]byte,
 	}
 	*folded = got
 	if len(got) != b.folded {
-		return nil, fmt.Errorf("%w: it stands for %d folded bytes and yields %d", errBadBlock, b.folded, len(got))
+		return nil, fmt.Errorf("%w: it should unpack to %d folded bytes, but unpacks to %d", errBadBlock, b.folded, len(got))
 	}
 	return b.unfold(slices.Grow(dst, b.size), got, seed)
 }
@@ -160,7 +160,7 @@ func (c *codec) seal(b *block, folded, raw []byte, seed uint32) (err error) {
 	b.packed = c.enc.EncodeAll(folded, b.packed[:0])
 	c.again, err = c.open(b, c.again[:0], &c.folded, seed)
 	if err == nil && !bytes.Equal(c.again, raw) {
-		err = fmt.Errorf("%w: the frames that come out are not those that went in", errBadBlock)
+		err = fmt.Errorf("%w: the unpacked frames don't match the original ones", errBadBlock)
 	}
 	return err
 }

@@ -240,9 +240,9 @@ func (a *archive) other(info fs.FileInfo) {
 	what := ""
 	switch name := info.Name(); {
 	case strings.HasSuffix(name, brokenSuffix):
-		what = "kept from an earlier recovery; delete it once nobody wants to look at it"
+		what = "kept from an earlier recovery; delete it when you no longer need it"
 	case strings.HasSuffix(name, tempSuffix):
-		what = "a file that is being made, or that a crash left; the next start removes it"
+		what = "a temporary file, in use or left by a crash; the next start removes it"
 	case name == spareName:
 		what = "room for the segment to come; it holds no record"
 	default:
@@ -317,9 +317,9 @@ func (a *archive) check(i int) (FileReport, survey, error) {
 		First: Offset(w.first), Last: Offset(w.last), Records: w.count,
 	}
 	if !c.good {
-		r.problem(0, 0, "the header is damaged: no record is lost, they do not need it")
+		r.problem(0, 0, "the header is damaged: no records are lost, since they can be read without it")
 	} else if c.log != a.l.id {
-		r.problem(0, 0, "the file belongs to another log: none of its records counts")
+		r.problem(0, 0, "the file belongs to another log: its records are ignored")
 	}
 	if w.broken != "" {
 		r.problem(w.tail, 0, w.broken)
@@ -336,9 +336,9 @@ func (a *archive) check(i int) (FileReport, survey, error) {
 	case w.sealed != nil:
 	case ok && w.end < sound:
 		r.problem(w.tail, max(w.last, c.base-1)+1,
-			fmt.Sprintf("the next segment says that records reach up to byte %d: those behind record %d are lost", sound, max(w.last, c.base-1)))
+			fmt.Sprintf("the next segment says that records reach up to byte %d: those after record %d are lost", sound, max(w.last, c.base-1)))
 	case next && w.end < w.bytes:
-		r.note(w.tail, "what follows is left from a write that failed or never ended, and was written again")
+		r.note(w.tail, "what follows is left over from a write that failed or never finished, and was written again")
 	case w.end < w.bytes:
 		r.note(w.tail, "what follows is being written, or is the torn tail of a crash: the next start decides")
 	}

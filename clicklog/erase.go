@@ -42,7 +42,7 @@ func (l *Log) Erase(ctx context.Context, e *click.Eraser) (left []string, err er
 	}
 	aside, err := filepath.Glob(filepath.Join(l.opts.Dir, "*"+brokenSuffix))
 	for _, path := range aside {
-		left = append(left, filepath.Base(path)+": it is damaged, and kept for you to look at")
+		left = append(left, filepath.Base(path)+": it is damaged, and is kept for inspection")
 	}
 	return left, err
 }

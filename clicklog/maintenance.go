@@ -85,7 +85,7 @@ func (l *Log) maintain() {
 	l.prepareSpare()
 	leaving := l.retire(l.now())
 	l.saving.tell(l.logger, l.checkpoint(),
-		"can't save the click log's state; retrying", "state of the click log is saved again")
+		"can't save the click log's state; retrying", "saving the click log's state works again")
 	for _, s := range leaving {
 		if err := l.deleteSegment(s); err != nil {
 			l.logger.Warn("can't delete a segment; the next start will delete it", "error", err)
@@ -98,7 +98,7 @@ func (l *Log) maintain() {
 func (l *Log) prepareSpare() {
 	if err := l.watch(); !errors.Is(err, ErrLowDisk) {
 		l.preparing.tell(l.logger, err,
-			"no segment of the click log is ready ahead; retrying", "a segment of the click log is ready ahead again")
+			"can't prepare the click log's next segment; retrying", "preparing the click log's next segment works again")
 	}
 }
 

@@ -33,7 +33,7 @@ func newMetrics(l *Log) *metrics {
 		dropped:     counter("dropped_total", "Records that were deleted before every sink had acknowledged them."),
 		damaged:     counter("damaged_records_total", "Records found damaged or missing in segments."),
 		packed:      counter("packed_bytes_total", "Bytes saved by compressing segments."),
-		unconfirmed: counter("unconfirmed_total", "Clicks in the log that were not where it promises them to be when their visitor was answered. "+
+		unconfirmed: counter("unconfirmed_total", "Logged clicks that were not yet stored as durably as configured when their visitor was answered. "+
 			"With --on-log-failure refuse that visitor got 503."),
 	}
 	add := func(kind prometheus.ValueType, name, help string, value func(Status, Counts) float64) {

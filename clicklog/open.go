@@ -115,14 +115,14 @@ func (l *Log) adoptAt(path string, r *recovery, id identity) error {
 		if err := errors.Join(err, release()); errors.Is(err, ErrVersion) {
 			return err
 		}
-		l.logger.Warn("ring is not taken over", "ring", path, "error", err)
+		l.logger.Warn("can't recover the click log's ring", "ring", path, "error", err)
 		return nil
 	}
 	ring.path, ring.close = path, release
 	l.ring = ring
 	r.setID(id.log)
 	_, _, end := ring.durable()
-	l.logger.Info("ring of the click log taken over", "ring", path, "unsynced_bytes", ring.head.Load()-end)
+	l.logger.Info("recovered the click log's ring", "ring", path, "unsynced_bytes", ring.head.Load()-end)
 	if lost > 0 {
 		l.logger.Error("the end of the click log's ring is damaged", "ring", path, "bytes", lost)
 		r.state.Uncertain += lost / smallestClick
@@ -136,13 +136,13 @@ func (l *Log) adoptAt(path string, r *recovery, id identity) error {
 func (r *recovery) fits(ring *ring) error {
 	durable, _, _ := ring.durable()
 	if r.fresh && (durable > 0 || ring.known.Load() != 0) {
-		return fmt.Errorf("%w: it is of a log whose files are not here", errBadRing)
+		return fmt.Errorf("%w: it belongs to a log whose files are not here", errBadRing)
 	}
 	if n := len(r.files); n > 0 && r.files[n-1].base > durable+1 {
 		return fmt.Errorf("%w: it ends before segment %s begins", errBadRing, r.files[n-1].name())
 	}
 	if run := ring.run.Load(); r.known && run != r.state.Run && run != r.state.Run+1 {
-		return fmt.Errorf("%w: it is of run %d, and %d was the last", errBadRing, run, r.state.Run)
+		return fmt.Errorf("%w: it is from run %d, but the last run was %d", errBadRing, run, r.state.Run)
 	}
 	return nil
 }
@@ -181,7 +181,7 @@ func (l *Log) makeRing(r *recovery, id identity) {
 // container whose /dev/shm has 64 MiB in all.
 func (l *Log) makeRingFile(format func([]byte) *ring, boot string) (*ring, error) {
 	if l.opts.presumed && l.opts.pid == 1 {
-		return nil, fmt.Errorf("%s goes with process 1 of a container, which this is: name a directory on a tmpfs that outlives it", l.opts.RingDir)
+		return nil, fmt.Errorf("this is process 1 of a container, so %s is lost when it exits: use a directory on a tmpfs that outlives it", l.opts.RingDir)
 	}
 	if !l.opts.ringAnywhere {
 		if err := outlivesProcess(l.opts.RingDir); err != nil {

@@ -103,7 +103,7 @@ func (o Options) validate() error {
 		errs = append(errs, errors.New("option Dir is empty: name the directory of the log"))
 	}
 	if n := len(o.Node); n == 0 || n > maxNode {
-		errs = append(errs, fmt.Errorf("option Node %q has %d bytes: 1 to %d are right", o.Node, n, maxNode))
+		errs = append(errs, fmt.Errorf("option Node %q has %d bytes: want 1 to %d", o.Node, n, maxNode))
 	}
 	if o.SyncInterval < 0 {
 		errs = append(errs, fmt.Errorf("option SyncInterval %v is negative: 0 stands for %v", o.SyncInterval, defaultSyncInterval))

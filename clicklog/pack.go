@@ -83,7 +83,7 @@ func (p *packer) round() {
 		}
 		switch err := p.pack(s); {
 		case err == nil:
-			p.failing.tell(p.l.logger, nil, "", "segments of the click log are compressed again")
+			p.failing.tell(p.l.logger, nil, "", "compressing segments of the click log works again")
 		case errors.Is(err, errStopped):
 			return
 		case errors.Is(err, errUnpackable):

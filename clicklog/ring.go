@@ -141,7 +141,7 @@ func adoptRing(mem []byte, id identity) (r *ring, lost uint64, err error) {
 func (r *ring) bounds() (tail, head uint64, err error) {
 	tail, head = r.tail.Load(), r.head.Load()
 	if head <= tail || head-tail > uint64(len(r.data)) || (head|tail)&7 != 0 {
-		return 0, 0, fmt.Errorf("%w: it says to reach from %d to %d", errBadRing, tail, head)
+		return 0, 0, fmt.Errorf("%w: it claims to span %d to %d", errBadRing, tail, head)
 	}
 	return tail, head, nil
 }
@@ -176,7 +176,7 @@ func checkRing(mem []byte, id identity) error {
 		return fmt.Errorf("%w: its header is damaged", errBadRing)
 	}
 	if v := le.Uint32(mem[8:]); v != ringVersion {
-		return fmt.Errorf("%w: ring has %d, known is %d", ErrVersion, v, ringVersion)
+		return fmt.Errorf("%w: ring has version %d, want %d", ErrVersion, v, ringVersion)
 	}
 	var boot [ringBootLen]byte
 	copy(boot[:], id.boot)

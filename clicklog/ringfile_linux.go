@@ -164,7 +164,7 @@ func lockFile(f *os.File) error {
 func ownRegular(path string, info fs.FileInfo) error {
 	st, ok := info.Sys().(*syscall.Stat_t)
 	if !info.Mode().IsRegular() || !ok || int(st.Uid) != os.Geteuid() || info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%s is not a file that belongs to this user alone", path)
+		return fmt.Errorf("%s is not a file that is private to this user", path)
 	}
 	return nil
 }

@@ -150,7 +150,7 @@ func (l *Log) ringPlace(boot string) string {
 		l.logger.Warn("another click log's ring is in the way and can't be set aside", "ring", path, "error", err)
 		return ringPathOf(path, l.id)
 	}
-	l.logger.Warn("ring of another click log is set aside: it holds clicks that no disk has, and keeps its memory "+
+	l.logger.Warn("another click log's ring was set aside: it holds clicks that were never written to disk, and uses memory "+
 		"until that log is opened again or the machine restarts",
 		"ring", path, "kept_as", kept, "bytes", len(mem), "unsynced_bytes", bytes)
 	return path

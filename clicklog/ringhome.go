@@ -86,6 +86,6 @@ func (l *Log) removeOrphan(path, boot string) {
 		l.logger.Info("removed the ring of a click log whose directory is gone", "ring", path, "directory", dir, "error", err)
 		return
 	}
-	l.logger.Warn("ring holds clicks that no disk has, and the directory of its click log is gone: if that was not moved, delete the ring",
+	l.logger.Warn("a ring holds clicks that were never written to disk, and its click log's directory is gone: unless the directory was moved, delete the ring",
 		"ring", path, "directory", dir, "unsynced_bytes", bytes, "error", err)
 }

@@ -181,9 +181,9 @@ func TestCheckNames(t *testing.T) {
 			plain.start, tl.next - 2, 1,
 			fmt.Sprintf("the bytes of records %d to %d are damaged: they are lost, and a gap record tells the sinks", tl.next-2, tl.next-2)},
 		{"a header", segs[1], func() { flip(tl, segs[1], 30) }, 0, 0, 0,
-			"the header is damaged: no record is lost, they do not need it"},
+			"the header is damaged: no records are lost, since they can be read without it"},
 		{"an index", segs[1], func() { flip(tl, segs[1], len(tl.fs.content(segs[1]))-3) }, -1, 0, 0,
-			"the index behind the blocks is damaged: it is made anew from them"},
+			"the index after the blocks is damaged: it is rebuilt from them"},
 		{"all of the oldest segment", segs[0], func() { tl.fs.files[segs[0]] = &inode{data: make([]byte, len(whole))} }, -1, 0, behindOldest - 1, ""},
 		{"the newest segment is gone", "", func() { delete(tl.fs.files, newest) }, 0, 0, 20, ""},
 	} {

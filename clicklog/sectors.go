@@ -104,7 +104,7 @@ func (f *lenientFile) ReadAt(b []byte, at int64) (int, error) {
 		return n, err
 	}
 	if e := f.disk.works(); e != nil {
-		return n, fmt.Errorf("%w; it takes no write either: %w", err, e)
+		return n, fmt.Errorf("%w; it can't be written either: %w", err, e)
 	}
 	size, err := f.size("size:unreadable")
 	if err != nil {

@@ -93,7 +93,7 @@ func decodeHeader(b []byte) (header, error) {
 	}
 	version := le.Uint32(b[8:])
 	if version != plainVersion && version != packedVersion {
-		return header{}, fmt.Errorf("%w: segment has %d, known are %d and %d", ErrVersion, version, plainVersion, packedVersion)
+		return header{}, fmt.Errorf("%w: segment has version %d, want %d or %d", ErrVersion, version, plainVersion, packedVersion)
 	}
 	h := header{
 		blocks:    version == packedVersion,

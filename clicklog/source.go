@@ -159,7 +159,7 @@ func appendIndex(dst []byte, places []blockPlace, foot []byte, at int64, seed ui
 
 // findBlocks rebuilds the index from the blocks that are sound.
 func (s *source) findBlocks(size int64) error {
-	s.broken = "the index behind the blocks is damaged: it is made anew from them"
+	s.broken = "the index after the blocks is damaged: it is rebuilt from them"
 	window := make([]byte, 4*maxBlockRaw)
 	for at := int64(headerBytes); at+blockHeader <= size; {
 		n, err := s.file.ReadAt(window, at)

@@ -183,7 +183,7 @@ func (l *Log) checkRoom() error {
 			"free", free, "segment", l.segmentBytes, "left_to_links", reserve)
 	}
 	if low {
-		return fmt.Errorf("%w: %d bytes are free, and a segment of %d must leave %d to the links",
+		return fmt.Errorf("%w: %d bytes are free, and a segment of %d must leave %d free for the links",
 			ErrLowDisk, free, l.segmentBytes, reserve)
 	}
 	return nil

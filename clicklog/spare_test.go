@@ -226,10 +226,10 @@ func TestFullDiskIsToldOnce(t *testing.T) {
 	tl.fs.on(nil)
 	tl.maintain()
 	p.round()
-	logs.want(t, "WARN no segment of the click log is ready ahead; retrying",
+	logs.want(t, "WARN can't prepare the click log's next segment; retrying",
 		"WARN can't save the click log's state; retrying",
 		"WARN segments of the click log cannot be compressed; retrying",
-		"INFO a segment of the click log is ready ahead again",
-		"INFO state of the click log is saved again",
-		"INFO segments of the click log are compressed again")
+		"INFO preparing the click log's next segment works again",
+		"INFO saving the click log's state works again",
+		"INFO compressing segments of the click log works again")
 }

@@ -74,7 +74,7 @@ func decodeState(b []byte) (state, error) {
 		return state{}, fmt.Errorf("%w: %w", errBadState, err)
 	}
 	if s.Version != stateVersion {
-		return state{}, fmt.Errorf("%w: state has %d, known is %d", ErrVersion, s.Version, stateVersion)
+		return state{}, fmt.Errorf("%w: state has version %d, want %d", ErrVersion, s.Version, stateVersion)
 	}
 	if _, err := s.logID(); err != nil {
 		return state{}, err

@@ -83,7 +83,7 @@ func (w *writer) finishCycle(err error) {
 	if err == nil {
 		w.cause.Store(nil)
 		if w.fails > 0 {
-			w.l.logger.Info("click log is written again", "after", w.l.now().Sub(w.outage), "tries", w.fails)
+			w.l.logger.Info("writing to the click log works again", "after", w.l.now().Sub(w.outage), "tries", w.fails)
 		}
 		w.fails = 0
 		return
@@ -107,7 +107,7 @@ func (w *writer) setOldest(at time.Duration) {
 	}
 	if w.told != 0 && (at == 0 || age < w.late) {
 		w.told = 0
-		w.l.logger.Info("click log is synced again")
+		w.l.logger.Info("syncing the click log works again")
 	}
 	if at == 0 {
 		w.stall.Stop()

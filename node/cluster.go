@@ -133,10 +133,10 @@ func (n *Node) checkLeaderContact(limit time.Duration) error {
 	case age <= limit:
 		return nil
 	case unreached != nil:
-		return fmt.Errorf("no word from a leader: %w", unreached)
+		return fmt.Errorf("no contact with a leader: %w", unreached)
 	case age == math.MaxInt64:
-		return errors.New("no word from a leader since this node started")
+		return errors.New("no contact with a leader since this node started")
 	default:
-		return fmt.Errorf("no word from a leader for %s", age.Round(time.Millisecond))
+		return fmt.Errorf("no contact with a leader for %s", age.Round(time.Millisecond))
 	}
 }

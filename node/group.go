@@ -74,7 +74,7 @@ func (g *group) run(ctx context.Context, timeout time.Duration) error {
 	case e := <-ended:
 		running--
 		if e.err == nil {
-			e.err = errors.New("it ended by itself")
+			e.err = errors.New("it stopped unexpectedly")
 		}
 		errs = append(errs, wrapPart(e.name, e.err))
 	}
@@ -89,7 +89,7 @@ func (g *group) run(ctx context.Context, timeout time.Duration) error {
 		case e := <-ended:
 			errs = append(errs, wrapPart(e.name, e.err))
 		case <-stopCtx.Done():
-			return errors.Join(append(errs, fmt.Errorf("%d parts did not end within %s", running, timeout))...)
+			return errors.Join(append(errs, fmt.Errorf("%d components did not stop within %s", running, timeout))...)
 		}
 	}
 	return errors.Join(errs...)
@@ -114,7 +114,7 @@ func stopStage(ctx context.Context, parts []part) error {
 		case err := <-stops[i]:
 			errs[i] = wrapPart("stop "+p.name, err)
 		case <-late:
-			errs[i] = fmt.Errorf("stop %s: it hangs", p.name)
+			errs[i] = fmt.Errorf("stop %s: it is stuck", p.name)
 		}
 	}
 	return errors.Join(errs...)

@@ -87,7 +87,7 @@ func TestGroupGivesUpOnAPartThatHangs(t *testing.T) {
 		cancel()
 		began := time.Now()
 		err := g.run(ctx, 30*time.Second)
-		if err == nil || !strings.Contains(err.Error(), "did not end within 30s") {
+		if err == nil || !strings.Contains(err.Error(), "did not stop within 30s") {
 			t.Errorf("error %v, want one that says what hangs", err)
 		}
 		if took := time.Since(began); took != 30*time.Second {
@@ -107,7 +107,7 @@ func TestGroupLeavesAStopBehindThatHangs(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		err := g.run(ctx, 30*time.Second)
-		if err == nil || !strings.Contains(err.Error(), "stop store: it hangs") {
+		if err == nil || !strings.Contains(err.Error(), "stop store: it is stuck") {
 			t.Errorf("error %v, want one that says what hangs", err)
 		}
 		if want := []string{"redirect", "log", "directory"}; !slices.Equal(order.names, want) {

@@ -25,7 +25,7 @@ func (n *Node) openIdentity() error {
 	switch {
 	case err == nil:
 		if n.options.Join != "" && id.Joined() {
-			n.logger.Info("this node is a member already: --join only says where to look for the others while it hears of no leader", "cluster", id.ClusterID())
+			n.logger.Info("this node is a member already: --join only says where to look for the others while it has no contact with a leader", "cluster", id.ClusterID())
 		}
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("read who this node is: %w", err)
@@ -38,7 +38,7 @@ func (n *Node) openIdentity() error {
 		return err
 	}
 	if id.NodeID() != n.id {
-		return fmt.Errorf("%s is of node %q, but this is node %q", n.dir.File("cluster"), id.NodeID(), n.id)
+		return fmt.Errorf("%s belongs to node %q, but this is node %q", n.dir.File("cluster"), id.NodeID(), n.id)
 	}
 	n.identity = id
 	if member := id.Introducer(); member != "" {

@@ -19,7 +19,7 @@ const (
 // answer that limited links are used up.
 func (n *Node) checkLeases() error {
 	if time.Since(n.opened) < leasePatience && n.store.Leases().Starting() {
-		return errors.New("limits: no clicks of limited links are leased yet")
+		return errors.New("limits: this node hasn't leased clicks for limited links yet")
 	}
 	return nil
 }

@@ -54,7 +54,7 @@ func uncertainAnswers(ledger func() clicklog.Counts) (bounds []prometheus.Collec
 	for i, name := range []string{"low", "high"} {
 		bounds = append(bounds, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name:        "turnout_clicklog_uncertain_answers",
-			Help:        "Minimum and maximum number of answers, beyond appended and unlogged ones, that are unknown after a loss of memory.",
+			Help:        "Minimum and maximum number of answers, beyond appended and unlogged ones, that may have been lost in a power cut or with the ring.",
 			ConstLabels: prometheus.Labels{"bound": name},
 		}, func() float64 { return float64(ledger().Uncertain[i]) }))
 	}

@@ -71,8 +71,8 @@ func (n *Node) openDataDir() error {
 		n.logger.Warn("can't mark the data directory as in use; after a crash, the next start won't detect it", "error", dir.Unmarked)
 	}
 	if dir.ReadOnly {
-		n.readOnly = fmt.Errorf("the disk of %s is read-only: visitors are answered, and nothing can be written; mount it writable "+
-			"(if the kernel has found a fault in it, its log says so: check the file system first), and this node goes on by itself", dir.Path)
+		n.readOnly = fmt.Errorf("the disk of %s is read-only: visitors are answered, but nothing can be written; mount it writable "+
+			"(if the kernel has found a fault in it, its log says so: check the file system first), and this node recovers automatically", dir.Path)
 	}
 	// Make the token now: a node that waits to be admitted to a cluster has one, too.
 	if n.token, err = dir.AdminToken(); err != nil {
@@ -96,7 +96,7 @@ func (n *Node) awaitWritable(ctx context.Context) error {
 		case <-t.C:
 		}
 		if n.dir.Writable() {
-			n.logger.Info("the disk takes writes again: restarting this node")
+			n.logger.Info("the disk is writable again: restarting this node")
 			n.openAnew()
 			<-ctx.Done()
 			return nil

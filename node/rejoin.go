@@ -16,7 +16,7 @@ import (
 )
 
 // errRestart stops the parts of a node that is to be opened anew in this process.
-var errRestart = errors.New("node starts anew")
+var errRestart = errors.New("node is restarting")
 
 // openAnew has the parts stopped, and opened anew on the same ports.
 func (n *Node) openAnew() {
@@ -54,7 +54,7 @@ func (n *Node) joinWhileRunning(ctx context.Context, j admin.Join, patience time
 	if err == nil {
 		if err = n.checkStoreEmpty(); err != nil {
 			resume()
-			err = fmt.Errorf("it was written while the node joined: %w", err)
+			err = fmt.Errorf("data was written while the node was joining: %w", err)
 		}
 	}
 	if err != nil {
@@ -79,7 +79,7 @@ func (n *Node) checkFreeToJoin() error {
 		return err
 	}
 	if clicks := n.clicks.Ledger().Served; had && clicks > 0 {
-		return fmt.Errorf("%w: this node has answered %d visitors, and their clicks name links of its own", raftstore.ErrNotFresh, clicks)
+		return fmt.Errorf("%w: this node has answered %d visitors, and their clicks refer to its own links", raftstore.ErrNotFresh, clicks)
 	}
 	return nil
 }

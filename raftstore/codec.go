@@ -36,7 +36,7 @@ func decodeJSON(b []byte, v any) error {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
 	if dec.More() {
-		return fmt.Errorf("%w: text behind the settings", ErrCorrupt)
+		return fmt.Errorf("%w: text after the settings", ErrCorrupt)
 	}
 	return nil
 }

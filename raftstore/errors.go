@@ -52,7 +52,7 @@ var (
 	ErrOutcomeUnknown = replicated.ErrOutcomeUnknown
 	// ErrFenced: this node's disk hangs, is full or has failed; nothing was proposed.
 	// Another node can be asked.
-	ErrFenced = errors.New("this node takes no part in its cluster")
+	ErrFenced = errors.New("this node is not participating in its cluster")
 	// ErrClosed: the store is closed.
 	ErrClosed = replicated.ErrClosed
 	// ErrNewerFormat: the data was written by a later version of the program.

@@ -216,7 +216,7 @@ func TestHungDiskTakesTheLeaderOut(t *testing.T) {
 			defer release()
 			c.leader(old)
 			l.more(20)
-			refused(t, c.stores[old], "hangs")
+			refused(t, c.stores[old], "is stuck")
 			release()
 			eventually(t, "the node takes part again", func() bool { return c.stores[old].Fenced() == nil })
 			l.more(20)
@@ -316,7 +316,7 @@ func TestHungDiskOfANodeAlone(t *testing.T) {
 		unknown <- err
 	}()
 	eventually(t, "the fence", func() bool { return s.Fenced() != nil })
-	refused(t, s, "hangs")
+	refused(t, s, "is stuck")
 	if _, ok := find(s, "/known"); !ok {
 		t.Error("links are not answered")
 	}

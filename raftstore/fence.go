@@ -183,7 +183,7 @@ func (f *fence) begin(what string, patience time.Duration) *diskWrite {
 	}
 	f.writes[w] = struct{}{}
 	w.timer = time.AfterFunc(patience, func() {
-		f.markStuck(w, fmt.Errorf("a write to %s hangs: it has not ended within %s", what, patience))
+		f.markStuck(w, fmt.Errorf("a write to %s is stuck: it has not finished within %s", what, patience))
 	})
 	return w
 }
@@ -303,7 +303,7 @@ func (f *fence) lifted(err error) bool {
 		return true // who ends that tries again
 	}
 	f.why.Store(nil)
-	f.logger.Info("the disk takes writes again; this node takes part in its cluster")
+	f.logger.Info("the disk is writable again; this node is back in its cluster")
 	if f.network != nil {
 		f.network.Unfence()
 	}

@@ -81,7 +81,7 @@ func TestFenceStaysUntilTheDiskTakesWrites(t *testing.T) {
 		}
 		time.Sleep(time.Millisecond)
 		synctest.Wait()
-		if why := f.reason(); why == nil || !strings.Contains(why.Error(), "raft.db hangs") {
+		if why := f.reason(); why == nil || !strings.Contains(why.Error(), "raft.db is stuck") {
 			t.Errorf("fenced by %v, want raft.db", why)
 		}
 		close(release)

@@ -36,7 +36,7 @@ func (s *Store) CreateJoinToken(ctx context.Context, t JoinToken) (uint64, error
 	case t.Uses < 1 || t.Uses > MaxJoinUses:
 		return 0, fmt.Errorf("create join token: uses %d: want 1 to %d", t.Uses, MaxJoinUses)
 	case !t.ExpiresAt.After(s.options.Now()):
-		return 0, fmt.Errorf("create join token: expiry %s: want a time to come", t.ExpiresAt.UTC().Format(time.RFC3339))
+		return 0, fmt.Errorf("create join token: expiry %s: want a time in the future", t.ExpiresAt.UTC().Format(time.RFC3339))
 	}
 	t.Used = 0
 	r, err := s.propose(ctx, createJoinToken{token: t})

@@ -66,7 +66,7 @@ func (s *Store) move() {
 			err = s.await(s.ctx, done)
 		}
 		if err == nil {
-			s.logger.Info("this node has another address now", "from", me.Address, "to", s.transport.LocalAddr())
+			s.logger.Info("this node's address has changed", "from", me.Address, "to", s.transport.LocalAddr())
 			return
 		}
 		timer := time.NewTimer(moveEvery)

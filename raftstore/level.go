@@ -73,7 +73,7 @@ func (c putDomain) level() uint64 {
 // level.
 func checkLevel(inUse uint64) error {
 	if inUse > CommandLevel {
-		return fmt.Errorf("%w: it makes use of commands of level %d, this program knows them up to level %d; install the version that wrote it, or a later one",
+		return fmt.Errorf("%w: it uses commands of level %d, but this program only supports up to level %d; install the version that wrote it, or a later one",
 			ErrNewerFormat, inUse, CommandLevel)
 	}
 	return nil
@@ -102,7 +102,7 @@ func (s *Store) checkMembersKnow(need uint64) error {
 	}
 	if len(old) > 0 {
 		slices.Sort(old)
-		return fmt.Errorf("%w: it takes level %d: %s", ErrUpgrade, need, strings.Join(old, ", "))
+		return fmt.Errorf("%w: this requires level %d; too old: %s", ErrUpgrade, need, strings.Join(old, ", "))
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ func TestDowngradeIsRefusedAtTheStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := Open(testOptions(t, copyDir(t, copied)))
-	if want := fmt.Sprintf("level %d, this program knows them up to level %d; install", CommandLevel+1, CommandLevel); !errors.Is(err, ErrNewerFormat) || !strings.Contains(err.Error(), want) {
+	if want := fmt.Sprintf("level %d, but this program only supports up to level %d; install", CommandLevel+1, CommandLevel); !errors.Is(err, ErrNewerFormat) || !strings.Contains(err.Error(), want) {
 		t.Errorf("links.db: %v, want ErrNewerFormat … %s", err, want)
 	}
 

@@ -105,8 +105,8 @@ func TestAdmitRefuses(t *testing.T) {
 			c := raft.Configuration{Servers: []raft.Server{{ID: "a", Address: "[::1]:8082"}}}
 			fsm{s}.Apply(&raft.Log{Index: s.applied.Load() + 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(c)})
 		}, 0, ErrAddress, `"a" advertises [::1]:8082`},
-		{"address of a member", func(_ *Store, a *Admission) { a.Address = "b.example:8082" }, 0, ErrAddress, `that of node "b"; if that one is gone for good, run DELETE /v1/cluster/nodes/b first`},
-		{"address of one admitted", func(s *Store, a *Admission) { admitted(t, s, "d"); a.Address = "d.example:8082" }, 0, ErrAddress, `that of node "d"`},
+		{"address of a member", func(_ *Store, a *Admission) { a.Address = "b.example:8082" }, 0, ErrAddress, `belongs to node "b"; if that one is gone for good, run DELETE /v1/cluster/nodes/b first`},
+		{"address of one admitted", func(s *Store, a *Admission) { admitted(t, s, "d"); a.Address = "d.example:8082" }, 0, ErrAddress, `belongs to node "d"`},
 		{"eighth voter", func(s *Store, _ *Admission) {
 			configureAs(s, "a", "b", "v3", "v4", "v5", "v6")
 			admitted(t, s, "d")

@@ -77,7 +77,7 @@ func (r *register) refuse(a *Admission, again bool, inUse uint64) error {
 			return err
 		}
 		if a.Role == Voter && r.wantedVoters() >= maxVoters {
-			return fmt.Errorf("%w: the cluster has %d, which is the most that it can have; join as a replica", ErrTooManyVoters, maxVoters)
+			return fmt.Errorf("%w: the cluster has %d, which is the maximum; join as a replica", ErrTooManyVoters, maxVoters)
 		}
 	}
 	if a.Level < inUse {
@@ -147,9 +147,9 @@ func refuseBeside(id, address, other, at string) error {
 	case id == other:
 		return nil
 	case address == at:
-		return fmt.Errorf("%w: %s is that of node %q; if that one is gone for good, run DELETE /v1/cluster/nodes/%s first", ErrAddress, address, other, other)
+		return fmt.Errorf("%w: %s belongs to node %q; if that one is gone for good, run DELETE /v1/cluster/nodes/%s first", ErrAddress, address, other, other)
 	case Loopback(address) && !Loopback(at):
-		return fmt.Errorf("%w: %s reaches nobody on the machine of node %q, which is at %s; start with --advertise and an address that the others can reach",
+		return fmt.Errorf("%w: %s can't be reached from node %q, which is at %s; start with --advertise and an address that the others can reach",
 			ErrAddress, address, other, at)
 	case !Loopback(address) && Loopback(at):
 		return fmt.Errorf("%w: node %q advertises %s, which %s cannot reach; start that one with --advertise and an address that others can reach",

@@ -157,8 +157,8 @@ func TestAddressChange(t *testing.T) {
 		t.Fatal(err)
 	}
 	for address, says := range map[string]string{
-		leader.options.Advertise: "is that of node",
-		"127.0.0.1:9":            "reaches nobody",
+		leader.options.Advertise: "belongs to node",
+		"127.0.0.1:9":            "can't be reached from",
 		"nowhere":                "want host:port",
 	} {
 		if _, err := leader.SetAddress(t.Context(), moved, address); !errors.Is(err, ErrAddress) || !strings.Contains(err.Error(), says) {
@@ -289,22 +289,22 @@ func TestBadInput(t *testing.T) {
 		}
 	}
 	for says, call := range map[string]func() error{
-		`node id "A b"`:            admit(func(ad *Admission) { ad.ID = "A b" }),
-		`role "chief"`:             admit(func(ad *Admission) { ad.Role = "chief" }),
-		"key: is zero":             admit(func(ad *Admission) { ad.Key = [32]byte{} }),
-		"version: has 256":         admit(func(ad *Admission) { ad.Version = strings.Repeat("v", 256) }),
-		`"0.0.0.0:1": others`:      admit(func(ad *Admission) { ad.Address = "0.0.0.0:1" }),
-		"no such token":            admit(func(ad *Admission) { ad.Token = "" }),
-		`id "": want`:              token(func(tok *JoinToken) { tok.ID = "" }),
-		"uses 0: want":             token(func(tok *JoinToken) { tok.Uses = 0 }),
-		"uses 1001: want":          token(func(tok *JoinToken) { tok.Uses = 1001 }),
-		"want a time to come":      token(func(tok *JoinToken) { tok.ExpiresAt = time.Time{} }),
-		"9 certificates":           func() error { _, err := a.SetTrust(ctx, make([][]byte, 9), Precondition{}); return err },
-		"certificate 0 has 0":      func() error { _, err := a.SetTrust(ctx, [][]byte{{}}, Precondition{}); return err },
-		"version has 256 bytes":    func() error { _, err := a.Announce(ctx, "a", strings.Repeat("v", 256), 2); return err },
-		`promote node "x"`:         func() error { _, err := a.Promote(ctx, "x"); return err },
-		`demote node "x": no such`: func() error { _, err := a.Demote(ctx, "x"); return err },
-		`remove node "x": no such`: func() error { _, err := a.Remove(ctx, "x"); return err },
+		`node id "A b"`:             admit(func(ad *Admission) { ad.ID = "A b" }),
+		`role "chief"`:              admit(func(ad *Admission) { ad.Role = "chief" }),
+		"key: is zero":              admit(func(ad *Admission) { ad.Key = [32]byte{} }),
+		"version: has 256":          admit(func(ad *Admission) { ad.Version = strings.Repeat("v", 256) }),
+		`"0.0.0.0:1": others`:       admit(func(ad *Admission) { ad.Address = "0.0.0.0:1" }),
+		"no such token":             admit(func(ad *Admission) { ad.Token = "" }),
+		`id "": want`:               token(func(tok *JoinToken) { tok.ID = "" }),
+		"uses 0: want":              token(func(tok *JoinToken) { tok.Uses = 0 }),
+		"uses 1001: want":           token(func(tok *JoinToken) { tok.Uses = 1001 }),
+		"want a time in the future": token(func(tok *JoinToken) { tok.ExpiresAt = time.Time{} }),
+		"9 certificates":            func() error { _, err := a.SetTrust(ctx, make([][]byte, 9), Precondition{}); return err },
+		"certificate 0 has 0":       func() error { _, err := a.SetTrust(ctx, [][]byte{{}}, Precondition{}); return err },
+		"version has 256 bytes":     func() error { _, err := a.Announce(ctx, "a", strings.Repeat("v", 256), 2); return err },
+		`promote node "x"`:          func() error { _, err := a.Promote(ctx, "x"); return err },
+		`demote node "x": no such`:  func() error { _, err := a.Demote(ctx, "x"); return err },
+		`remove node "x": no such`:  func() error { _, err := a.Remove(ctx, "x"); return err },
 	} {
 		if err := call(); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%v, want … %s", err, says)

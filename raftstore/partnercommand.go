@@ -18,7 +18,7 @@ func (s *Store) PutPartner(ctx context.Context, name string, v partners.Partner,
 		return false, 0, err
 	}
 	if known := s.Partners(); len(known) >= partners.MaxPartners && known[name].Revision == 0 {
-		return false, 0, &link.FieldError{Field: "name", Problem: "there are 1000 partners, which is the most; remove one first"}
+		return false, 0, &link.FieldError{Field: "name", Problem: "there are 1000 partners, which is the maximum; remove one first"}
 	}
 	r, err := s.propose(ctx, putPartner{name: name, partner: &v, pre: p})
 	return r.created, r.index, err

@@ -40,7 +40,7 @@ func (b *PostbackBinding) CheckLink(l *link.Link) error {
 	case !b.ToLinks():
 		return nil
 	case l == nil:
-		return fmt.Errorf("the click's link is gone, so it can't be told whether it is one of the %s that the token is bound to", b.boundTo())
+		return fmt.Errorf("the click's link is gone, so it can't be checked against the %s that the token is bound to", b.boundTo())
 	case len(b.Domains) > 0 && !slices.Contains(b.Domains, l.Domain):
 		return fmt.Errorf("the click's link is not on one of the domains that the token is bound to")
 	case len(b.Tags) > 0 && !slices.ContainsFunc(b.Tags, func(tag string) bool { return slices.Contains(l.Tags, tag) }):

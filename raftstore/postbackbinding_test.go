@@ -60,9 +60,9 @@ func TestBindingToLinks(t *testing.T) {
 		"no tag":              {someBinding(), &untagged, "none of the tags"},
 		"tags alone":          {byTag, &other, ""},
 		"domains alone":       {byDomain, &untagged, ""},
-		"a link that is gone": {byTag, nil, "is gone, so it can't be told whether it is one of the tags"},
-		"of a domain":         {byDomain, nil, "one of the domains"},
-		"of both":             {someBinding(), nil, "one of the tags and domains"},
+		"a link that is gone": {byTag, nil, "is gone, so it can't be checked against the tags"},
+		"of a domain":         {byDomain, nil, "against the domains"},
+		"of both":             {someBinding(), nil, "against the tags and domains"},
 	} {
 		err := test.b.CheckLink(test.l)
 		if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {

@@ -121,7 +121,7 @@ func (p *promoter) promote(m Member) error {
 	ctx, cancel := context.WithTimeout(s.ctx, writeTimeout)
 	defer cancel()
 	if s.options.Progress == nil {
-		return errors.New("this node cannot tell how far it is")
+		return errors.New("this node cannot tell whether it has caught up")
 	}
 	here := s.applied.Load()
 	there, err := s.options.Progress(ctx, m)

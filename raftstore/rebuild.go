@@ -316,5 +316,5 @@ func (s *Store) rebuildFrom() (*raft.SnapshotMeta, error) {
 	if first == 1 {
 		return nil, nil
 	}
-	return nil, errors.New("no snapshot can be read to which the Raft log goes back")
+	return nil, errors.New("the Raft log does not reach back to any readable snapshot")
 }

@@ -118,7 +118,7 @@ func inspect(o RecoverOptions) (r inspected, log *logStore, err error) {
 		return r, log, err
 	}
 	if r.AppliedIndex > r.LastIndex {
-		return r, log, fmt.Errorf("%w: links.db has applied entry %d, but the Raft log beside it ends at %d; they are not of one node",
+		return r, log, fmt.Errorf("%w: links.db has applied entry %d, but the Raft log beside it ends at %d; they are from different nodes",
 			ErrCorrupt, r.AppliedIndex, r.LastIndex)
 	}
 	var ids []string

@@ -23,7 +23,7 @@ func recreateLog(o Options, damage error) error {
 	s := &Store{options: o}
 	db, err := openLinks(s.linksPath())
 	if err != nil {
-		return fmt.Errorf("%w; nor can links be read: %w; start with an empty data directory and restore a backup, or join the cluster anew", damage, err)
+		return fmt.Errorf("%w; nor can links be read: %w; start with an empty data directory and restore a backup, or join the cluster as a new node", damage, err)
 	}
 	img, err := loadImage(db)
 	if err == nil {

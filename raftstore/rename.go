@@ -97,7 +97,7 @@ func (tx *applyTx) vacate(key []byte, old *link.Link, keep bool, at stamp) error
 // [Store.Put].
 func (s *Store) Rename(ctx context.Context, old *link.Link, slug string, keepOld bool) (PutResult, error) {
 	if keepOld && old.MaxClicks != nil {
-		return PutResult{}, &link.FieldError{Field: "keep_old", Problem: "is true, but the link has max_clicks, and two links would take as many each; create another link for the old slug"}
+		return PutResult{}, &link.FieldError{Field: "keep_old", Problem: "is true, but the link has max_clicks, and each of the two links would allow that many; create another link for the old slug"}
 	}
 	renamed := *old
 	renamed.Slug = slug

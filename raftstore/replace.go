@@ -266,7 +266,7 @@ func (r *Replacement) Abort() error {
 	defer r.leave()
 	_, err := r.s.propose(r.s.ctx, stageAbort{id: r.id}) // not the caller's context, which may be why
 	if err != nil && !errors.Is(err, ErrReplacementGone) {
-		return fmt.Errorf("give replacement up: %w", err)
+		return fmt.Errorf("abandon replacement: %w", err)
 	}
 	return nil
 }

@@ -197,7 +197,7 @@ func (s *Store) RotateClickKey(ctx context.Context) (id uint8, index uint64, err
 		set = s.nextSecrets(nil, now)
 	}
 	if len(set.Clicks) >= maxClickKeys {
-		return 0, 0, fmt.Errorf("rotate click keys: %w: there are %d; the oldest is dropped when the conversion window after it is over", ErrTooManyClickKeys, maxClickKeys)
+		return 0, 0, fmt.Errorf("rotate click keys: %w: there are %d; the oldest is dropped once its conversion window has passed", ErrTooManyClickKeys, maxClickKeys)
 	}
 	next := *set
 	next.Clicks = slices.Clone(set.Clicks)

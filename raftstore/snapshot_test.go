@@ -371,7 +371,7 @@ func TestLinksAheadOfTheLogAreRefused(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "raft", "raft.db")); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(testOptions(t, dir)); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "not of one node") {
+	if _, err := Open(testOptions(t, dir)); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), "from different nodes") {
 		t.Errorf("open with another log: %v, want a refusal", err)
 	}
 }

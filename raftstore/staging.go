@@ -80,7 +80,7 @@ func decodeStaging(b []byte) (*staging, error) {
 		return nil, err
 	}
 	if rules > stageRules {
-		return nil, fmt.Errorf("%w: a replacement by rules %d, known are those up to %d", ErrNewerFormat, rules, stageRules)
+		return nil, fmt.Errorf("%w: a replacement uses rules version %d, but this program supports up to %d", ErrNewerFormat, rules, stageRules)
 	}
 	return g, nil
 }

@@ -243,7 +243,7 @@ func (s *Store) checkApplied(applied uint64) error {
 		last = max(last, metas[0].Index)
 	}
 	if applied > last {
-		return fmt.Errorf("%w: %s has applied entry %d, but the Raft log beside it ends at %d; they are not of one node, or %s",
+		return fmt.Errorf("%w: %s has applied entry %d, but the Raft log beside it ends at %d; they are from different nodes, or %s",
 			ErrCorrupt, s.linksPath(), applied, last, copied)
 	}
 	return nil

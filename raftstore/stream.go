@@ -174,13 +174,13 @@ func (r *streamReader) end() error {
 		return cutShort(err)
 	}
 	if binary.LittleEndian.Uint32(tail[:]) != want {
-		return fmt.Errorf("%w: checksum of the whole does not match", ErrCorrupt)
+		return fmt.Errorf("%w: overall checksum does not match", ErrCorrupt)
 	}
 	if r.seen != r.header.counts {
 		return fmt.Errorf("%w: there are %v records by bucket, its header says %v", ErrCorrupt, r.seen, r.header.counts)
 	}
 	if _, err := r.src.ReadByte(); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("%w: bytes behind the end", ErrCorrupt)
+		return fmt.Errorf("%w: unexpected bytes after the end", ErrCorrupt)
 	}
 	return io.EOF
 }

@@ -43,7 +43,7 @@ var (
 	// ErrNotLinks: the change is about more than links.
 	ErrNotLinks = errors.New("the change is about settings")
 	// ErrNoHistory: the cluster does not remember changes yet.
-	ErrNoHistory = errors.New("changes are not remembered yet")
+	ErrNoHistory = errors.New("history is not being kept yet")
 )
 
 // atOnce is how many links one entry sets. What has more takes the way of a replacement.

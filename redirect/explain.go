@@ -90,7 +90,7 @@ func (s *Server) fillDryRun(r *request, q *explain.Question, headers []explain.H
 		return err
 	}
 	if err := h.Read(bufio.NewReaderSize(strings.NewReader(head), s.options.ReadBufferSize)); err != nil {
-		return &explain.Fault{Field: "url", Value: q.URL, Want: "what together with the header fields is a head that a node takes: " + err.Error()}
+		return &explain.Fault{Field: "url", Value: q.URL, Want: "a URL and headers that form a valid request: " + err.Error()}
 	}
 	switch r.parse(h, "") {
 	case faultNone:
@@ -100,7 +100,7 @@ func (s *Server) fillDryRun(r *request, q *explain.Question, headers []explain.H
 		return &explain.Fault{Field: "url", Value: q.URL, Want: "a path without control bytes"}
 	}
 	if bytes.HasPrefix(r.target.path, []byte(pathPostback)) {
-		return &explain.Fault{Field: "url", Value: q.URL, Want: "one that a visitor follows; what " + pathPostback + " answers depends on what is reported"}
+		return &explain.Fault{Field: "url", Value: q.URL, Want: "a URL that a visitor follows; what " + pathPostback + " answers depends on what is reported"}
 	}
 	r.secure = strings.EqualFold(q.URL[:len("https")], "https")
 	r.headers.country = []byte(q.Country)
@@ -170,7 +170,7 @@ func headOf(q *explain.Question, headers []explain.Header) (string, error) {
 	fmt.Fprintf(&b, "%s %s://%s%s HTTP/1.1\r\nHost: %s\r\n", method, scheme, host, rest[end:], host)
 	for _, h := range headers {
 		if !sendable(h) {
-			return "", &explain.Fault{Field: "header", Value: h.Name + ": " + h.Value, Want: "Name: value, in one line, and none that says how the request is framed or for which host"}
+			return "", &explain.Fault{Field: "header", Value: h.Name + ": " + h.Value, Want: "Name: value, on one line, and not a header that sets the host or the request's framing"}
 		}
 		if h.Value == "" && strings.EqualFold(h.Name, "User-Agent") {
 			continue // empty means that the visitor sends none

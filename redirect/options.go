@@ -237,10 +237,10 @@ func (o Options) validate() error {
 	wrong(o.MaxConns < 0, "connection limit %d is negative", o.MaxConns)
 	wrong(o.MissBudget > maxMissBudget, "miss budget %d is more than %d", o.MissBudget, maxMissBudget)
 	wrong(o.ProxyProtocol && len(o.TrustedProxies) == 0,
-		"PROXY protocol needs a trusted proxy to take it from, and there is none")
+		"PROXY protocol needs a trusted proxy, but none is configured")
 	wrong(o.CountryHeader != "" && len(o.TrustedProxies) == 0,
-		"country header %q needs a trusted proxy to take it from, and there is none", o.CountryHeader)
-	wrong(!isFieldName(o.CountryHeader), "country header %q is not a name of a header field", o.CountryHeader)
+		"country header %q needs a trusted proxy, but none is configured", o.CountryHeader)
+	wrong(!isFieldName(o.CountryHeader), "country header %q is not a valid header name", o.CountryHeader)
 	for _, p := range o.TrustedProxies {
 		wrong(!p.IsValid(), "trusted proxy %v is not a network", p)
 	}

@@ -89,7 +89,7 @@ var problemTitles = map[string]string{
 	ProblemInternal:       "The node could not do this; its log says why",
 	ProblemNoLeader:       "No leader can be reached, nothing was booked",
 	ProblemOutcomeUnknown: "The conversion may or may not have been booked; report it again",
-	ProblemNotReady:       "Conversions can't be taken yet",
+	ProblemNotReady:       "Conversions can't be accepted yet",
 }
 
 // answerPostback answers a request for the postback, or for a path that begins like it.

@@ -36,7 +36,7 @@ func newKVWriter(o Options) *kvWriter {
 
 func (w *kvWriter) entry(dst []byte, l *link.Link) ([]byte, error) {
 	if l.Match != link.Exact {
-		return dst, errors.New("a key is one slug")
+		return dst, errors.New("a key can only be an exact slug")
 	}
 	target, err := literalTarget(l)
 	if err != nil {
@@ -138,7 +138,7 @@ func (w *haproxyWriter) entry(dst []byte, l *link.Link) ([]byte, error) {
 		line = append([]byte{' '}, line...)
 	}
 	if back, value := cutLine(bytes.TrimSuffix(line, []byte("\n"))); back != key || value != target {
-		return dst, errors.New("its line would be read as another one")
+		return dst, errors.New("its line would be read back differently")
 	}
 	read, err := w.reader.link(key, target)
 	if err := readBack(l, read, err, &w.reader.o); err != nil {
@@ -200,7 +200,7 @@ type cloudflareWriter struct {
 func (w *cloudflareWriter) entry(dst []byte, l *link.Link) ([]byte, error) {
 	switch {
 	case onlyHost(l.Domain) == "":
-		return dst, errors.New("a source names one host")
+		return dst, errors.New("a source must name a single host")
 	case l.Match == link.Regex:
 		return dst, errors.New("a source can't be an expression")
 	case l.Status == 303:

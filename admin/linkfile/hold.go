@@ -76,13 +76,13 @@ func readBack(l, read *link.Link, err error, o *Options) error {
 	}
 	switch {
 	case read.Domain != l.Domain:
-		return fmt.Errorf("the file is of the domain %s; export with domain=%s", read.Domain, l.Domain)
+		return fmt.Errorf("the file is for the domain %s; export with domain=%s", read.Domain, l.Domain)
 	case read.Status != l.Status:
-		return fmt.Errorf("its status is %d, but the file can't say so, and is for links with %d; export with status=%d", l.Status, read.Status, l.Status)
+		return fmt.Errorf("its status is %d, but the file has one status for all links, %d; export with status=%d", l.Status, read.Status, l.Status)
 	case read.Slug != l.Slug && read.Slug == lowerASCII(l.Slug):
 		return errors.New("its slug has upper-case letters, but the file's keys are read in lower case")
 	case !want.Same(read):
-		return errors.New("its entry would be read as another link")
+		return errors.New("its entry would be read back as a different link")
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func (r *Root) explain(name string, err error) error {
 	case !errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%s under the root %s: %w", name, r.path, err)
 	case r.outside(name):
-		return fmt.Errorf("%s is outside the root %s, and there is none of that name in it", name, r.path)
+		return fmt.Errorf("%s is outside the root %s, and the root has no file with that name", name, r.path)
 	}
 	return fmt.Errorf("there is no %s under the root %s", name, r.path)
 }

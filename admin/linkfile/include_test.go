@@ -92,7 +92,7 @@ func TestIncludeUnderSaysWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	for pattern, want := range map[string]string{
-		"/etc/passwd":         "/etc/passwd is outside the root " + root + ", and there is none of that name in it",
+		"/etc/passwd":         "/etc/passwd is outside the root " + root + ", and the root has no file with that name",
 		"/etc/nginx/m/*.map":  "/etc/nginx/m/*.map is outside the root " + root + ", and…",
 		"../secret":           filepath.Join(filepath.Dir(root), "secret") + " is outside the root " + root,
 		"none.map":            "there is no none.map under the root " + root,

@@ -156,9 +156,9 @@ func (m *nginxMap) end() error {
 
 func (m *nginxMap) wantedMap() string {
 	if m.o.Map == "" {
-		return "map block, nor entries of one; included files are only read inside a map"
+		return "map block or map entries; included files are only read inside a map"
 	}
-	return fmt.Sprintf("map block for the variable %s, but these: %s", variableName(m.o.Map), strings.Join(m.names, ", "))
+	return fmt.Sprintf("map block for the variable %s, only for: %s", variableName(m.o.Map), strings.Join(m.names, ", "))
 }
 
 func (m *nginxMap) statement(s statement) error {

@@ -76,7 +76,7 @@ func TestNginxBlocks(t *testing.T) {
 		{"without the dollar", two, "5 y -> https://2.com/\n", opts(which("other"))},
 		{"one whose source is none", two, "end: line 1: the map of $up uses \"$http_upgrade\", which isn't the path…\n", opts()},
 		{"a second one", strings.SplitN(two, "\n", 2)[1], "2 e.com x -> https://1.com/\nend: line 4: there is a second map, of $other, after that of $Target; choose one, as in map=Target\n", opts()},
-		{"none of that name", two, "end: line 1: the file has no map block for the variable $x, but these: $up, $Target, $other\n", opts(which("x"))},
+		{"none of that name", two, "end: line 1: the file has no map block for the variable $x, only for: $up, $Target, $other\n", opts(which("x"))},
 		{"none at all", "events { }\nhttp { server { listen 80; } }\n", "end: line 1: the file has no map block…\n", opts()},
 		{"a name, and entries alone", "/x https://e.com/;\n", "1 x -> https://e.com/\nend: line 1: the file is a list of entries without a map block; leave map out\n", opts(which("x"))},
 		{"the source is as was said", example, "2 go/summer-deal…\n3 go/tech-resolve…\n4 default…\n", opts(source("$uri"))},

@@ -72,7 +72,7 @@ func (m *nginxMap) useHostnames() error {
 	if strings.HasPrefix(m.source, "$host") {
 		return nil
 	}
-	return fmt.Errorf("hostnames is for maps of $host$uri or $host; the keys of one of %s would lose a dot at their end", m.source)
+	return fmt.Errorf("hostnames is for maps of $host$uri or $host; in a map of %s, keys would lose a trailing dot", m.source)
 }
 
 // pair takes a key and its value, as an entry or to be copied.

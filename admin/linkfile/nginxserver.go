@@ -186,7 +186,7 @@ func (n *nginxServer) answer(at *Item, s statement) error {
 		return nil
 	}
 	if name, ok := strings.CutPrefix(value, "$"); ok && n.maps[variableName(name)] {
-		n.text.note(at.Line, "", "the map of %s decides here, and was skipped; to include it, set format=nginx", clip(value))
+		n.text.note(at.Line, "", "this redirect uses the map of %s, and was skipped; to include it, set format=nginx", clip(value))
 		return nil
 	}
 	if toHTTPS.MatchString(value) {

@@ -58,7 +58,7 @@ func TestNginxWhole(t *testing.T) {
 		{"two expressions", "map $uri $to { ~^/r/(.*)$ https://e.com/$1; }\nserver { location ~ ^/(r|s)/ { return 302 $to; } }", "1 refused: the location ^/(r|s)/ uses the map, and links can't combine…\n", opts()},
 		{"queries", "map $request_uri $to { /a?id=1 https://e.com/1; default https://e.com/d; }\nserver { location /a { return 302 $to; } }", "1 a -> https://e.com/d query id=1 -> https://e.com/1\n1 prefix a/* -> https://e.com/d\n", opts()},
 		{"queries, and others go on", "map $request_uri $to { /a?id=1 https://e.com/1; }\nserver { if ($to) { return 302 $to; } location / { return 302 https://e.com; } }",
-			"2 prefix /*…\n1 refused: the other visitors of this path get line 2…\n", opts()},
+			"2 prefix /*…\n1 refused: line 2 matches the other visitors of this path…\n", opts()},
 		{"behind others", few + "server { location /go/ { error_page 404 = @links; proxy_pass http://x; } location @links { return 302 $to; } }", "1 go/b -> https://e.com/b\n", opts()},
 		{"by a rewrite", "map $uri $to { /a https://e.com/?x=1; /b https://e.com/%7Eb; }\nserver { location /a { if ($to) { rewrite ^ $to redirect; } } location /b { rewrite ^ $to? permanent; } }",
 			"1 refused: the target has a \"?\"…\n1 b -> https://e.com/~b 301\n", opts()},

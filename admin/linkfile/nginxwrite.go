@@ -89,9 +89,9 @@ func (w *nginxWriter) isRest(l *link.Link) bool {
 func (w *nginxWriter) place(l *link.Link, standard bool) error {
 	switch {
 	case standard && (w.rest != nil || len(w.regexes) > 0), l.Match == link.Regex && w.standard:
-		return fmt.Errorf("here the link of everything under %s is asked before expressions, in a map behind them", w.o.Prefix)
+		return fmt.Errorf("the link for everything under %s is tried before expressions here, but a map would try it after them", w.o.Prefix)
 	case l.Match == link.Regex && l.Priority == math.MaxInt32 && !w.isRest(l) && w.o.Prefix != "":
-		return errors.New("its priority is that of the default, which is asked last")
+		return errors.New("it has the same priority as the map's default, which is tried last")
 	}
 	if w.reader.source == "$host$uri" {
 		return w.reader.hosts.check(l)
@@ -122,7 +122,7 @@ func (w *nginxWriter) key(l *link.Link) (string, error) {
 	host := ""
 	if w.reader.source == "$host$uri" {
 		if host = onlyHost(l.Domain); host == "" {
-			return "", errors.New("a map of $host$uri names the host of each link")
+			return "", errors.New("a map of $host$uri needs a host for each link")
 		}
 	}
 	switch {
@@ -137,7 +137,7 @@ func (w *nginxWriter) key(l *link.Link) (string, error) {
 		}
 		return host, nil
 	case l.Match == link.Prefix:
-		return "", fmt.Errorf("a map has no prefixes but its default; export with prefix=%s for that", strings.TrimSuffix(l.Slug, "*"))
+		return "", fmt.Errorf("a map can only hold a prefix link as its default; to do that, export with prefix=%s", strings.TrimSuffix(l.Slug, "*"))
 	case l.Slug == link.RootSlug:
 		return host + "/", nil
 	case w.reader.source == "$request_uri":

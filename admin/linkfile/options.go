@@ -146,7 +146,7 @@ func (o *Options) checkValues(f Format) error {
 		return &OptionError{"value", fmt.Sprintf("%q is neither url nor json:FIELD", clip(o.Value))}
 	}
 	if o.DefaultTarget != nil && o.Prefix != "" {
-		return &OptionError{"default_target", "can't be combined with prefix, under which default stands for a link"}
+		return &OptionError{"default_target", "can't be combined with prefix, because with a prefix, the map's default becomes a link"}
 	}
 	if o.Query == link.QueryOverride && f != Sink && f != WorkersKV {
 		return &OptionError{"query", fmt.Sprintf("want drop or append with format %v", f)}

@@ -57,7 +57,7 @@ func (o *ordered) finish() {
 		for _, r := range o.above {
 			if p.link.Match == link.Exact && (o.byHost || r.line > p.at.Line) && r.answers(p.link.Domain, path) {
 				delete(o.parted, p.link.Key())
-				o.refuse(p.at, fmt.Errorf("the other visitors of this path get line %d; add an entry for them after this one, with the exact path", r.line))
+				o.refuse(p.at, fmt.Errorf("line %d matches the other visitors of this path; add an entry for them after this one, with the exact path", r.line))
 				break
 			}
 		}

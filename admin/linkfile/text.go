@@ -51,7 +51,7 @@ func openText(src *bufio.Reader) (*text, *head, error) {
 
 // noteOpenEnd says that the last line has no end, as that of a file that was cut off.
 func (t *text) noteOpenEnd(line int) {
-	t.note(line, "", "the last line has no end; check that the file is complete")
+	t.note(line, "", "the last line doesn't end in a newline; check that the file is complete")
 }
 
 // openFile returns a file that repeats its error for ever.

@@ -157,7 +157,7 @@ func (p *kvPair) text(name string, raw json.RawMessage, dst *string) error {
 	}
 	const replacement = "\ufffd" // of half a surrogate pair, unless it was written so
 	if strings.Contains(*dst, replacement) && !strings.Contains(string(raw), replacement) && !strings.Contains(strings.ToLower(string(raw)), `\ufffd`) {
-		return fmt.Errorf("%s has half of a character written with \\u", name)
+		return fmt.Errorf("%s has an unpaired surrogate written with \\u", name)
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func TestWorkersKV(t *testing.T) {
 		{"what is encoded, in lower case", `[{"key":"%41","value":"https://e.com/"},{"key":"caf%c3%a9","value":"https://e.com/"},{"key":"caf%C3%A8","value":"https://e.com/"}]`,
 			"1 refused: the key \"%41\" has encoded upper-case letters…\n1 café -> https://e.com/\n1 refused: the key \"caf%C3%A8\" has upper-case letters…\n", opts(fold)},
 		{"metadata of null", `[{"key":"a","value":"https://e.com/","metadata":null}]`, "1 a -> https://e.com/\n", opts()},
-		{"half a character", `[{"key":"\ud800","value":"https://e.com/"},{"key":"\ufffd","value":"https://e.com/"}]`, "1 refused: key has half of a character written with \\u\n1 \ufffd -> https://e.com/\n", opts()},
+		{"half a character", `[{"key":"\ud800","value":"https://e.com/"},{"key":"\ufffd","value":"https://e.com/"}]`, "1 refused: key has an unpaired surrogate written with \\u\n1 \ufffd -> https://e.com/\n", opts()},
 		{"what is no pair", `[1,"a",null,[],{},{"key":1,"value":"x"},{"key":"a"},{"key":"a","value":null},{"key":"b","value":"https://e.com/"}]`, strings.Repeat("1 refused: the entry is not a JSON object…\n", 4) +
 			"1 refused: the entry has no \"key\"\n1 refused: key is 1, want a string\n1 refused: the entry has no \"value\"\n1 refused: value is null, want a string\n1 b -> https://e.com/\n", opts()},
 	} {

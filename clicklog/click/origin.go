@@ -92,7 +92,7 @@ func DecodeOrigin(b []byte) (Origin, error) {
 	variant := d.uvarint()
 	o.Country = string(text())
 	if d.bad || int(o.Verdict) >= len(verdictNames) || variant > 1<<31 {
-		return Origin{}, corrupt("what a conversion knows of its click")
+		return Origin{}, corrupt("click data of a conversion")
 	}
 	o.Variant = int(variant) - 1
 	if len(d.rest) > 0 {

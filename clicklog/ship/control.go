@@ -79,7 +79,7 @@ func (s *Shipper) since(ctx context.Context, r Reader, t time.Time) (clicklog.Of
 	}
 	rec, ok, err := find(ctx, r, low, end, func(rec clicklog.Record) bool { return !madeBefore(rec, t) })
 	if err == nil && !ok {
-		err = fmt.Errorf("%w: no record since %s is shipped", ErrRange, t.UTC().Format(time.RFC3339))
+		err = fmt.Errorf("%w: no record since %s has been shipped", ErrRange, t.UTC().Format(time.RFC3339))
 	}
 	return rec.Offset, err
 }
@@ -121,7 +121,7 @@ func (s *Shipper) cursor() clicklog.Offset {
 func (s *Shipper) rewind(ctx context.Context, r Reader, to clicklog.Offset) (clicklog.Offset, error) {
 	next := s.cursor()
 	if next == 1 {
-		return 0, fmt.Errorf("rewind sink %s: %w: nothing is shipped yet, the first record is the next", s.o.Name, ErrRange)
+		return 0, fmt.Errorf("rewind sink %s: %w: nothing has been shipped yet, so the sink is already at the first record", s.o.Name, ErrRange)
 	}
 	if to < 1 || to >= next {
 		return 0, fmt.Errorf("rewind sink %s: %w: offset %d, want 1 to %d", s.o.Name, ErrRange, to, next-1)

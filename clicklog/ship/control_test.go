@@ -44,7 +44,7 @@ func TestPauseAndResume(t *testing.T) {
 func TestRewindBeforeAnythingIsShipped(t *testing.T) {
 	inBubble(t, 0, func(t *testing.T, w *harness) {
 		w.start()
-		if _, err := w.s.Rewind(t.Context(), 1); !errors.Is(err, ErrRange) || !strings.Contains(err.Error(), "nothing is shipped yet") {
+		if _, err := w.s.Rewind(t.Context(), 1); !errors.Is(err, ErrRange) || !strings.Contains(err.Error(), "nothing has been shipped yet") {
 			t.Errorf("got %v", err)
 		}
 		w.stop()

@@ -16,7 +16,7 @@ import (
 )
 
 // errCursor says that a cursor file is damaged, or says nothing of this sink and log.
-var errCursor = errors.New("cursor file is of no use")
+var errCursor = errors.New("cursor file is unusable")
 
 const cursorVersion = 1
 
@@ -114,9 +114,9 @@ func loadCursor(path, name, log string) (cursor, error) {
 	switch {
 	case err != nil:
 	case c.Name != name:
-		err = fmt.Errorf("%w: it is of sink %q", errCursor, c.Name)
+		err = fmt.Errorf("%w: it belongs to sink %q", errCursor, c.Name)
 	case c.Log != "" && c.Log != log:
-		err = fmt.Errorf("%w: it is of another click log", errCursor)
+		err = fmt.Errorf("%w: it belongs to another click log", errCursor)
 	}
 	return c, err
 }

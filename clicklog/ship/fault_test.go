@@ -80,7 +80,7 @@ func TestDeadLettersAreBounded(t *testing.T) {
 		w.start()
 		w.after(time.Minute)
 		w.wantStatus(Retrying, 0, 4, 6, 0, 0)
-		if st := w.status(); !strings.Contains(st.LastError, "there are 4 dead letters, and no more are kept") {
+		if st := w.status(); !strings.Contains(st.LastError, "the limit of 4 dead letters has been reached") {
 			t.Errorf("got last error %q", st.LastError)
 		}
 		w.sink.play(nil)

@@ -142,7 +142,7 @@ func (s *Shipper) save() error {
 		return fmt.Errorf("%w: save cursor: %w", ErrUnsaved, err)
 	}
 	if again {
-		s.o.Logger.Info("a sink's cursor is saved again")
+		s.o.Logger.Info("saving a sink's cursor works again")
 	}
 	s.o.Log.SetAcked(s.o.Name, pos.next-1)
 	return nil

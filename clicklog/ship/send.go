@@ -117,7 +117,7 @@ func (l *loop) writeDeadLetters(out *outcome) {
 	room := l.o.MaxDead - int(min(l.pos.deadRecords(), uint64(l.o.MaxDead)))
 	l.mu.Unlock()
 	if room < len(out.dead) {
-		out.stopAt(room, answer.Fault(fmt.Errorf("there are %d dead letters, and no more are kept: redrive some; the next would be: %s",
+		out.stopAt(room, answer.Fault(fmt.Errorf("the limit of %d dead letters has been reached: redrive some; the next one would be: %s",
 			l.o.MaxDead, out.dead[room].Reason)))
 	}
 	list := make([]deadLetter, 0, len(out.dead))

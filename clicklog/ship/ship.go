@@ -19,7 +19,7 @@ var (
 
 	// ErrHangs is returned by Stop for a sink, or the disk of its cursor, that does not
 	// end when it is told to.
-	ErrHangs = errors.New("it hangs")
+	ErrHangs = errors.New("it is stuck")
 
 	// ErrPaused is returned by Redrive while the sink is paused.
 	ErrPaused = errors.New("sink is paused")

@@ -177,7 +177,7 @@ func TestFileIsFull(t *testing.T) {
 		t.Errorf("the failure was told %d times", got)
 	}
 	w.limitFile(0)
-	eventually(t, "saving works again", func() bool { return w.said.count("stats are saved again") == 1 })
+	eventually(t, "saving works again", func() bool { return w.said.count("saving stats works again") == 1 })
 	share, _, total := w.ask(Query{Number: 5, Step: Total})
 	if total.Clicks != 1 || len(share.Incomplete) != 1 || share.Incomplete[0] != (hours{hourOf(noon), hourOf(noon) + 1}) || share.Behind != 0 {
 		t.Errorf("%+v of %+v, want the hour to be incomplete", total, share)
@@ -215,7 +215,7 @@ func TestSaveFailsAtItsEnd(t *testing.T) {
 		return w.pending.empty() && w.pending.at.next == 4
 	})
 	bad.Store(false)
-	eventually(t, "saving works again, also if nobody comes any more", func() bool { return w.said.count("stats are saved again") == 1 })
+	eventually(t, "saving works again, also if nobody comes any more", func() bool { return w.said.count("saving stats works again") == 1 })
 	if share, _, total := w.ask(Query{Number: 5, Step: Total}); total.Clicks != 3 || len(share.Incomplete) != 0 {
 		t.Errorf("%+v of %+v, want 3 clicks", total, share)
 	}

@@ -265,7 +265,7 @@ func (l *loop) save() error {
 	}
 	l.mu.Lock()
 	if l.saveError != nil {
-		l.o.Logger.Info("stats are saved again")
+		l.o.Logger.Info("saving stats works again")
 	}
 	l.pending, l.saveError = newPending(at), nil
 	l.mu.Unlock()

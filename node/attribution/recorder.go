@@ -89,7 +89,7 @@ func New(o Options) *Recorder {
 	return &Recorder{
 		o: o, unsaved: &origins{}, leaving: &origins{}, moved: make(chan struct{}), full: make(chan struct{}, 1),
 		first: prometheus.NewDesc("turnout_attribution_oldest_timestamp_seconds",
-			"Time of the oldest click of this node whose conversions know their click; 0: there is none.", nil, nil),
+			"Time of the oldest click on this node that conversions can still be attributed to; 0 if there is none.", nil, nil),
 		size: prometheus.NewDesc("turnout_attribution_bytes", "Disk space that this node uses for conversions' click data.", nil, nil),
 	}
 }
@@ -313,7 +313,7 @@ func (r *Recorder) look(ticks []uint64) (map[uint64][]byte, error) {
 	return found, f.find(saved, func(tick uint64, value []byte) { found[tick] = bytes.Clone(value) })
 }
 
-var errClosed = errors.New("what is known of clicks can't be read")
+var errClosed = errors.New("can't read click data for conversions")
 
 // Describe implements [prometheus.Collector].
 func (r *Recorder) Describe(ch chan<- *prometheus.Desc) { ch <- r.first; ch <- r.size }

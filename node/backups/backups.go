@@ -177,7 +177,7 @@ func (s *Scheduler) takeOver(ctx context.Context) time.Time {
 // may write alone. Without that, it makes another one at once.
 func (s *Scheduler) remember(ctx context.Context, name string) {
 	if err := s.o.Remember(ctx, s.o.To.String()+" "+name); err != nil && ctx.Err() == nil {
-		s.o.Logger.Warn("the next leader won't know of this backup and makes another one at once", "name", name, "error", err)
+		s.o.Logger.Warn("the next leader won't know about this backup and will make another one right away", "name", name, "error", err)
 	}
 }
 
@@ -222,7 +222,7 @@ func (s *Scheduler) prune(ctx context.Context, newest string) {
 	if err != nil {
 		s.removalFailures.Inc()
 		if !s.removalFailed {
-			s.o.Logger.Warn("old backups can't be removed and stay; each new backup tries again", "to", s.o.To, "error", err)
+			s.o.Logger.Warn("can't remove old backups; each new backup tries again", "to", s.o.To, "error", err)
 		}
 	}
 	s.removalFailed = err != nil

@@ -52,7 +52,7 @@ func (n *newBans) report(logger *slog.Logger, now time.Time, last bool) {
 		level = slog.LevelWarn
 		args = append(args, "private", n.private.String(), "hint", balancerHint)
 	}
-	logger.Log(context.Background(), level, "offenders that this node found are banned", args...)
+	logger.Log(context.Background(), level, "banned offenders that this node found", args...)
 	*n = newBans{reported: now}
 }
 

@@ -101,22 +101,22 @@ func (m *Manager) action(err error, p *acme.Error, host string) string {
 	name := strings.TrimPrefix(host, "*.")
 	switch kindOf(p) {
 	case "dns":
-		return fmt.Sprintf("let the A and AAAA records of %s lead to your nodes", name)
+		return fmt.Sprintf("point the A and AAAA records of %s at your nodes", name)
 	case "connection", "tls":
-		return fmt.Sprintf("let the A and AAAA records of %s lead to your nodes, and let everybody reach their ports 80 and 443", name)
+		return fmt.Sprintf("point the A and AAAA records of %s at your nodes, and open their ports 80 and 443 to the internet", name)
 	case "unauthorized", "incorrectResponse":
 		if host == "" {
 			return "check acme.external_account in the settings"
 		}
-		return fmt.Sprintf("another server answers for %s: let its A and AAAA records lead to your nodes only", name)
+		return fmt.Sprintf("another server answers for %s: point its A and AAAA records at your nodes only", name)
 	case "caa":
-		return fmt.Sprintf("a CAA record keeps this authority from certifying %s: name it there, or remove the record", name)
+		return fmt.Sprintf("a CAA record keeps this authority from issuing certificates for %s: add the authority to it, or remove the record", name)
 	case "rateLimited":
-		return "wait: the authority takes no more orders for now"
+		return "wait: the authority isn't accepting more orders for now"
 	case "rejectedIdentifier":
-		return "this authority does not certify the name: use another one, by acme.directory in the settings"
+		return "this authority won't issue certificates for this name: choose another authority with acme.directory in the settings"
 	case "externalAccountRequired":
-		return "make an account there, and name it here: " + m.o.AdminCall("PATCH", "/v1/settings", `{"acme":{"external_account":{"key_id":"KEY_ID","hmac_key":"HMAC_KEY"}}}`)
+		return "create an account with the authority, then set it with: " + m.o.AdminCall("PATCH", "/v1/settings", `{"acme":{"external_account":{"key_id":"KEY_ID","hmac_key":"HMAC_KEY"}}}`)
 	case "invalidContact", "unsupportedContact":
 		return "correct acme.contact in the settings"
 	case "userActionRequired":
@@ -132,19 +132,19 @@ func (m *Manager) otherAction(err error, p *acme.Error) string {
 	case isInvalid && invalid.Reason == x509.Expired:
 		return fmt.Sprintf("set the clock of node %s: it says %s", m.o.NodeID, time.Now().UTC().Format(time.RFC3339))
 	case stranger:
-		return fmt.Sprintf("install the package ca-certificates on node %s, or name the file with the authority's root in SSL_CERT_FILE", m.o.NodeID)
+		return fmt.Sprintf("install the package ca-certificates on node %s, or set SSL_CERT_FILE to a file with the authority's root certificate", m.o.NodeID)
 	case errors.Is(err, errExternalKey):
 		return "set acme.external_account in the settings again: after a restore its secret can't be read"
 	case errors.Is(err, errNoDNSCommand):
-		return fmt.Sprintf("start node %s, which leads, with --dns-command, like all others", m.o.NodeID)
+		return fmt.Sprintf("start node %s, the leader, with --dns-command, like all other nodes", m.o.NodeID)
 	case errors.Is(err, errDNSCommand):
-		return fmt.Sprintf("let the program of --dns-command on node %s set the record, within %d minutes", m.o.NodeID, dnsTimeout/time.Minute)
+		return fmt.Sprintf("make sure that the --dns-command program on node %s sets the record within %d minutes", m.o.NodeID, dnsTimeout/time.Minute)
 	case errors.Is(err, errNoChallenge):
-		return "use another authority, by acme.directory in the settings"
+		return "choose another authority with acme.directory in the settings"
 	case errors.Is(err, context.DeadlineExceeded), p != nil && p.StatusCode >= 500:
-		return "wait: the authority is slow or has a fault"
+		return "wait: the authority is slow or having problems"
 	case p == nil:
-		return fmt.Sprintf("let node %s reach the authority, and check acme.directory in the settings", m.o.NodeID)
+		return fmt.Sprintf("make sure that node %s can reach the authority, and check acme.directory in the settings", m.o.NodeID)
 	}
-	return "it is tried again"
+	return "it will be retried"
 }

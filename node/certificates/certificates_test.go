@@ -261,7 +261,7 @@ func TestFailuresSayWhatToDo(t *testing.T) {
 		{refused("rateLimited", nil), "wait", time.Hour},
 		{&tls.CertificateVerificationError{Err: x509.CertificateInvalidError{Reason: x509.Expired}}, "set the clock of node a", time.Minute},
 		{&tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}, "ca-certificates", time.Minute},
-		{errors.New("dial tcp: refused"), "let node a reach the authority", time.Minute},
+		{errors.New("dial tcp: refused"), "node a can reach the authority", time.Minute},
 	} {
 		f := m.newFailure(nil, tt.err, "go.example.com", 1)
 		if !strings.Contains(f.Action, tt.action) || strings.Contains(f.Problem, "\n") || f.Next.Sub(f.At).Round(time.Minute) != tt.wait {
@@ -305,7 +305,7 @@ func TestAllNodesSayWhatTheLeaderLacks(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.refresh()
-	if w := other.Warnings(); len(w) != 1 || !strings.Contains(w[0], "start node a, which leads, with --dns-command") || strings.Contains(w[0], "next try") {
+	if w := other.Warnings(); len(w) != 1 || !strings.Contains(w[0], "start node a, the leader, with --dns-command") || strings.Contains(w[0], "next try") {
 		t.Errorf("%q", w)
 	}
 	if run(t, other); a.called("order") != 1 {
@@ -325,7 +325,7 @@ func TestStatusNamesCertificatesThatEnd(t *testing.T) {
 		if revision, err = m.save(t.Context(), "go.example.com", revision, issued(t, "go.example.com", age, 90*day)); err != nil {
 			t.Fatal(err)
 		}
-		if w := m.Warnings(); len(w) != want || want == 1 && !strings.Contains(w[0], "it has not been renewed, and ends at 20") {
+		if w := m.Warnings(); len(w) != want || want == 1 && !strings.Contains(w[0], "it has not been renewed, and expires at 20") {
 			t.Errorf("after %s: %q", age, w)
 		}
 	}

@@ -207,7 +207,7 @@ func certificateOf(chain [][]byte, key []byte) (*tls.Certificate, error) {
 		return nil, err
 	}
 	if !private.PublicKey.Equal(leaf.PublicKey) {
-		return nil, errors.New("the certificate is of another key")
+		return nil, errors.New("the certificate doesn't match the key")
 	}
 	return &tls.Certificate{Certificate: chain, PrivateKey: private, Leaf: leaf}, nil
 }
@@ -238,13 +238,13 @@ func (m *Manager) put(ctx context.Context, name string, revision uint64, value [
 	if revision == 0 { // the caller knows of none: one that nobody can read any more gives way
 		old := m.o.Store.EncryptedRecords()[name]
 		if _, err := m.keys.Load().decrypt(name, old.Value); err == nil && name != keyName {
-			return 0, fmt.Errorf("save what is known of the certificate: %w: the leader before knew more", raftstore.ErrConflict)
+			return 0, fmt.Errorf("save the certificate's state: %w: the previous leader saved a newer one", raftstore.ErrConflict)
 		}
 		revision = old.Revision
 	}
 	index, err := m.o.Store.PutEncrypted(ctx, name, value, raftstore.Precondition{IfRevision: revision, IfAbsent: revision == 0})
 	if err != nil {
-		return 0, fmt.Errorf("save what is known of the certificate: %w", err)
+		return 0, fmt.Errorf("save the certificate's state: %w", err)
 	}
 	m.refresh()
 	return index, nil

@@ -42,7 +42,7 @@ func (m *Manager) work(ctx context.Context, background *sync.WaitGroup) {
 			m.begin(e.Host, background, func() {
 				again, err := m.askRenewal(ctx, e.Host)
 				if err != nil && ctx.Err() == nil {
-					m.o.Logger.Info("the authority does not say when to renew a certificate: renewing after two thirds of its life", "domain", e.Host, "error", err)
+					m.o.Logger.Info("the authority does not say when to renew a certificate: renewing after two thirds of its lifetime", "domain", e.Host, "error", err)
 				}
 				m.askAgain(e.Host, again)
 			})
@@ -99,12 +99,12 @@ func (m *Manager) askAgain(host string, after time.Duration) {
 	m.asked[host] = time.Now().Add(after)
 }
 
-var errNoDNSCommand = errors.New("a certificate for all hosts below a domain takes a DNS record, and no program is named that sets it")
+var errNoDNSCommand = errors.New("a wildcard certificate needs a DNS record, but no program is configured to set it")
 
 // CheckOrder returns why this node could not order a certificate for a domain, or nil.
 func (m *Manager) CheckOrder(host string) error {
 	if m.refuses(host) != nil {
-		return errors.New("there can't be a certificate for all hosts below a domain yet: start the nodes with --dns-command, a program that sets DNS records")
+		return errors.New("can't get a wildcard certificate yet: start the nodes with --dns-command, a program that sets DNS records")
 	}
 	return nil
 }
@@ -231,7 +231,7 @@ func (m *Manager) attempt(leading context.Context, e raftstore.DomainEntry) {
 		return
 	}
 	if !worthReporting(leading, err) {
-		m.o.Logger.Debug("an order is put off", "domain", e.Host, "error", err)
+		m.o.Logger.Debug("certificate order postponed", "domain", e.Host, "error", err)
 		sleep(leading, unsavedPause)
 		return
 	}

@@ -68,9 +68,9 @@ func (m *Manager) describe(host string, d *domain, a *account, revision uint64, 
 		failing(a.Failure.Problem, a.Failure.Action)
 		c.NextTry = &a.Failure.Next
 	case d.late(now):
-		failing("it has not been renewed, and ends at "+c.NotAfter.Format(time.RFC3339), "see why in the log of the leader, where component=certificates")
+		failing("it has not been renewed, and expires at "+c.NotAfter.Format(time.RFC3339), "see why in the log of the leader, where component=certificates")
 	case d != nil && d.Explanation != "" && d.certificate != nil && d.Renew.Before(now):
-		failing("the authority wants the certificate to be replaced", "nothing is to be done: it will be; the reason: "+d.Explanation)
+		failing("the authority wants the certificate to be replaced", "no action needed: it will be replaced automatically; the reason: "+d.Explanation)
 		if c.RenewAt.After(now) {
 			c.NextTry = c.RenewAt
 		}
@@ -113,7 +113,7 @@ func (m *Manager) Warnings() (warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("more problems with certificates: %d; see: turnout certificates list", more))
 	}
 	if ordered && !m.o.TLS {
-		warnings = append(warnings, fmt.Sprintf("node %s has no --listen-tls, so nobody reaches it by https", m.o.NodeID))
+		warnings = append(warnings, fmt.Sprintf("node %s has no --listen-tls, so it can't be reached over https", m.o.NodeID))
 	}
 	return warnings
 }

@@ -48,7 +48,7 @@ func (r Reader) verify(id click.ID, rules link.Conversions, now time.Time) (stat
 	key, known := r.Store.Secrets().Click(id.Key)
 	switch {
 	case !known:
-		return unknownKey, fmt.Sprintf("no key of this cluster has the id %d: it is of another cluster, forged, or its key was dropped after the conversion window", id.Key)
+		return unknownKey, fmt.Sprintf("no key of this cluster has the id %d: it is from another cluster, it is forged, or its key was dropped after the conversion window", id.Key)
 	case !id.Verify(key):
 		return forged, "this cluster did not sign it, or it was changed since"
 	case now.Sub(id.Time) > rules.Window():

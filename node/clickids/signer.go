@@ -81,7 +81,7 @@ func (s *Signer) renew(now time.Time) {
 		if s.failed = failed; failed {
 			s.logger.Error("can't reserve click IDs; the times in new IDs fall behind", "error", err)
 		} else {
-			s.logger.Info("click ids are reserved again")
+			s.logger.Info("reserving click ids works again")
 		}
 	}
 	s.Sign()
@@ -142,7 +142,7 @@ func keptLimit(path string) (uint64, error) {
 	number, sum, _ := strings.Cut(strings.TrimSpace(string(b)), " ")
 	limit, err := strconv.ParseUint(number, 10, 56)
 	if err != nil || sum != fmt.Sprintf("%08x", limitSum(limit)) {
-		return 0, fmt.Errorf("%s holds %q, which no process of turnout wrote", path, firstBytes(b))
+		return 0, fmt.Errorf("%s contains %q, which turnout did not write", path, firstBytes(b))
 	}
 	return limit, nil
 }

@@ -92,7 +92,7 @@ func difference(before, after json.RawMessage) string {
 		parts = append(parts, fmt.Sprintf("%s %s → %s", name, short(was[name]), short(is[name])))
 	}
 	if parts == nil {
-		return "written as it was"
+		return "saved without changes"
 	}
 	return strings.Join(parts, ", ")
 }
@@ -159,7 +159,7 @@ Changes show the name of the token that made them. The admin.token of node a sho
 			if err := w.Flush(); err != nil || page.NextCursor == "" {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "note: there may be older ones; --cursor %s goes on\n", page.NextCursor)
+			_, err = fmt.Fprintf(cmd.ErrOrStderr(), "note: there may be older ones; continue with --cursor %s\n", page.NextCursor)
 			return err
 		},
 	}

@@ -50,7 +50,7 @@ func TestTakeItBack(t *testing.T) {
 	on("links", "get", "go/b", "--at", "tomorrow").want(t, exitUsage, "--at: want a time")
 	on("links", "restore", "/go/b").want(t, exitOK, "restored go/b")
 	on("links", "restore", "go/b").want(t, exitFailure, "already")
-	on("links", "restore", "go/none").want(t, exitFailure, "history knows no exact link")
+	on("links", "restore", "go/none").want(t, exitFailure, "the history has no exact link")
 
 	ann("undo", id(changes[4])).want(t, exitFailure, "about settings") // the token that she has
 }

@@ -83,7 +83,7 @@ func unerased(answer []byte) error {
 	}
 	for _, n := range receipt.Nodes {
 		if len(n.Left) > 0 {
-			left = append(left, fmt.Sprintf("files of %s that may still have some: %d", n.Node, len(n.Left)))
+			left = append(left, fmt.Sprintf("files on node %s that may still contain these clicks: %d", n.Node, len(n.Left)))
 		}
 	}
 	if len(left) > 0 {

@@ -84,7 +84,7 @@ func (t *clicksTail) run(ctx context.Context, out, notes io.Writer) error {
 	}
 	defer res.Body.Close()
 	if missing := res.Header.Get("Turnout-Missing-Nodes"); missing != "" {
-		fmt.Fprintf(notes, "without the clicks of nodes that do not answer: %s\n", missing)
+		fmt.Fprintf(notes, "clicks are missing from nodes that do not answer: %s\n", missing)
 	}
 	if err := t.filter.copy(out, res.Body); err != nil && !errors.Is(err, context.Canceled) {
 		return fmt.Errorf("tail clicks: %w", err)

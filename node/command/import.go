@@ -208,7 +208,7 @@ func (i *importer) report(out io.Writer, err error) error {
 	a, mode := &i.answer, modeOf(i.query)
 	i.printNotices()
 	i.printLines(a.Errors, a.Rejected, "rejected")
-	i.printLines(a.Warnings, a.Warned, "warned of")
+	i.printLines(a.Warnings, a.Warned, "with warnings")
 	p, isProblem := errors.AsType[*client.Problem](err)
 	if isProblem {
 		p.Detail = client.AsFlags(p.Detail)

@@ -55,7 +55,7 @@ func TestImportSendsTheFile(t *testing.T) {
 		t.Errorf("header %v", h)
 	}
 	want := `settings of x.com: case exact, slug_from last_segment
-settings of *: default_status 307, default_target cleared (the outcome is unknown: look whether they say so before you repeat the command)
+settings of *: default_status 307, default_target cleared (the outcome is unknown: check the settings before you repeat the command)
 1 created, 2 updated, 3 unchanged, 4 deleted, 1002 rejected, 5 skipped
 `
 	if got.out != want {
@@ -137,7 +137,7 @@ func TestImportFindsTheFormat(t *testing.T) {
 func TestImportRefuses(t *testing.T) {
 	api := importServer(t, func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusBadRequest)
-		io.WriteString(w, `{"type":"urn:turnout:problem:bad-parameter","title":"A parameter is not valid","field":"slug_from","detail":"slug_from: is of no use with format csv"}`)
+		io.WriteString(w, `{"type":"urn:turnout:problem:bad-parameter","title":"A parameter is not valid","field":"slug_from","detail":"slug_from: has no effect with format csv"}`)
 	})
 	path := file(t, "")
 	tests := []struct {
@@ -153,7 +153,7 @@ func TestImportRefuses(t *testing.T) {
 		{"a flag that is not there", []string{"--colour", path}, exitUsage, "--colour"},
 		{"a file that is not there", []string{"--format", "csv", path + "x"}, exitFailure, "no such file"},
 		{"a directory", []string{"--format", "csv", filepath.Dir(path)}, exitFailure, "is a directory"},
-		{"what the API says of flags", []string{"--format", "csv", "--slug-from", "path", path}, exitUsage, "turnout: --slug-from: is of no use with format csv\n"},
+		{"what the API says of flags", []string{"--format", "csv", "--slug-from", "path", path}, exitUsage, "turnout: --slug-from: has no effect with format csv\n"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {

@@ -80,7 +80,7 @@ func printConversionImport(cmd *cobra.Command, name string, a *admin.ConversionI
 	if more := a.Rejected - len(a.Errors); more > 0 {
 		fmt.Fprintf(errOut, "%s: lines rejected that are not listed: %d\n", client.Printable(name), more)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s%d booked, %d changed, %d known before, %d ignored, %d rejected\n",
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s%d booked, %d changed, %d already known, %d ignored, %d rejected\n",
 		either(dryRun, "nothing was booked; it would be: ", ""), a.Booked, a.Changed, a.Duplicates, a.Ignored, a.Rejected)
 	if err == nil && a.Rejected > 0 {
 		err = fmt.Errorf("lines rejected: %d", a.Rejected)

@@ -46,10 +46,10 @@ func TestImportConversions(t *testing.T) {
 		t.Fatal(err)
 	}
 	rejected := []string{"sales.csv:5: txid: the row has no click ID, and there is no conversion with the order number \"A-3\"", "sales.csv:6: txid: line 3 has other values"}
-	book(sales, "--dry-run", "--only-new").want(t, exitFailure, "it would be: 2 booked, 0 changed, 0 known before")
-	book(sales, "--dry-run").want(t, exitFailure, append(rejected, "nothing was booked; it would be: 2 booked, 0 changed, 0 known before, 0 ignored, 2 rejected")...)
-	book(sales, "--only-new").want(t, exitFailure, append(rejected, "2 booked, 0 changed, 0 known before")...)
-	book(sales).want(t, exitFailure, "0 booked, 0 changed, 2 known before")
+	book(sales, "--dry-run", "--only-new").want(t, exitFailure, "it would be: 2 booked, 0 changed, 0 already known")
+	book(sales, "--dry-run").want(t, exitFailure, append(rejected, "nothing was booked; it would be: 2 booked, 0 changed, 0 already known, 0 ignored, 2 rejected")...)
+	book(sales, "--only-new").want(t, exitFailure, append(rejected, "2 booked, 0 changed, 0 already known")...)
+	book(sales).want(t, exitFailure, "0 booked, 0 changed, 2 already known")
 
 	workbook := filepath.Join(t.TempDir(), "later.xlsx")
 	f, err := os.Create(workbook)
@@ -63,11 +63,11 @@ func TestImportConversions(t *testing.T) {
 	f.Close()
 	book(workbook).want(t, exitFailure, "there is no column with the payout")
 	columns := []string{"--column", "payout=Your share", "--column", "status=State"}
-	book(workbook, append(columns, "--dry-run")...).want(t, exitOK, "it would be: 0 booked, 1 changed, 1 known before")
-	book(workbook, append(columns, "--only-new")...).want(t, exitOK, "0 booked, 0 changed, 2 known before")
-	book(workbook, columns...).want(t, exitOK, "0 booked, 1 changed, 1 known before")
-	book(sales, "--only-new").want(t, exitFailure, "0 booked, 0 changed, 2 known before") // the reversal stays
-	book(workbook, columns...).want(t, exitOK, "0 booked, 0 changed, 2 known before")
+	book(workbook, append(columns, "--dry-run")...).want(t, exitOK, "it would be: 0 booked, 1 changed, 1 already known")
+	book(workbook, append(columns, "--only-new")...).want(t, exitOK, "0 booked, 0 changed, 2 already known")
+	book(workbook, columns...).want(t, exitOK, "0 booked, 1 changed, 1 already known")
+	book(sales, "--only-new").want(t, exitFailure, "0 booked, 0 changed, 2 already known") // the reversal stays
+	book(workbook, columns...).want(t, exitOK, "0 booked, 0 changed, 2 already known")
 	stats := func() string { return command(t, append([]string{"stats", "deal"}, flags...)...).want(t, exitOK).out }
 	for deadline := time.Now().Add(time.Minute); !strings.Contains(stats(), "12.50 EUR"); {
 		if time.Now().After(deadline) {

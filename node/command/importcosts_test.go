@@ -46,12 +46,12 @@ func TestImportCosts(t *testing.T) {
 		}
 	}
 	write("1.00")
-	on("import", "costs", file, "--dry-run").want(t, exitOK, "costs in the file: 6.00 EUR\nnothing was booked; it would be: 2 booked, 0 changed, 0 known before, 1 ignored, 0 rejected\n")
+	on("import", "costs", file, "--dry-run").want(t, exitOK, "costs in the file: 6.00 EUR\nnothing was booked; it would be: 2 booked, 0 changed, 0 already known, 1 ignored, 0 rejected\n")
 	on("report", "--by", "sub1").want(t, exitOK, "9.25 USD")
 	on("import", "costs", file).want(t, exitOK, "\n2 booked, ")
 	write("10.00")
-	on("import", "costs", file).want(t, exitOK, "\n0 booked, 1 changed, 1 known before")
-	on("import", "costs", file).want(t, exitOK, "\n0 booked, 0 changed, 2 known before")
+	on("import", "costs", file).want(t, exitOK, "\n0 booked, 1 changed, 1 already known")
+	on("import", "costs", file).want(t, exitOK, "\n0 booked, 0 changed, 2 already known")
 	on("report", "--by", "sub1").want(t, exitOK, "6.67 EUR ", "3.33 EUR ", "0.25 USD ", "15.00 EUR, 0.25 USD  -15.00 EUR, -0.25 USD\n")
 	on("report", "--by", "utm_campaign").want(t, exitOK, "nobody's      0 ")
 	on("import", "costs", file, "--remove").want(t, exitOK, "\n0 booked, 2 changed")
@@ -61,7 +61,7 @@ func TestImportCosts(t *testing.T) {
 		t.Fatal(err)
 	}
 	on("import", "costs", file).want(t, exitOK, "\n2 booked")
-	on("import", "costs", file).want(t, exitOK, "\n0 booked, 0 changed, 2 known before")
+	on("import", "costs", file).want(t, exitOK, "\n0 booked, 0 changed, 2 already known")
 	on("report", "--by", "sub1").want(t, exitOK, "1.50 USD ", "0.10 USD ", "1.60 USD ")
 	on("report", "--by", "sub1,link").want(t, exitOK, "\n(none)  other  1 ") // the link, and not the rest
 	on("import", "costs", file, "--column", "advert=x").want(t, exitFailure, `column: "advert" is unknown`)

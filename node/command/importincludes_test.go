@@ -185,7 +185,7 @@ func TestImportOfAWholeConfiguration(t *testing.T) {
 	run("--format", "nginx-map", "--strict", conf).want(t, exitOK, "2 created", site+":4: note: the links will work like this directive: --status 301 --query drop",
 		filepath.Join(dir, "redirects.map")+":2: sale: note: targets were changed to valid URLs", site+":5: note: redirects in server blocks were skipped; to include them, set --format nginx")
 	run("--format", "nginx-server", conf).want(t, exitFailure, "9 created", "1 rejected", site+":8: ",
-		site+`:3: note: include "/srv/shared/redirects.conf" is left out`, site+":4: note: the map of $to decides here, and was skipped; to include it, set --format nginx")
+		site+`:3: note: include "/srv/shared/redirects.conf" is left out`, site+":4: note: this redirect uses the map of $to, and was skipped; to include it, set --format nginx")
 	run("--format", "nginx-server", "--mode", "replace", conf).want(t, exitFailure, site+":3: ", "set a --root that contains it")
 	links := command(t, append([]string{"export", "--format", "csv"}, node...)...).want(t, exitOK)
 	if got := strings.Count(links.out, "\n"); got != 12 { // and the header

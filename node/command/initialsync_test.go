@@ -46,7 +46,7 @@ func TestStoppedOnItsWay(t *testing.T) {
 	r.stop()
 	a.stop()
 	r = startNodeIn(t, r.dir, "--cluster", w.to, "--advertise", w.at())
-	if got := r.call(http.StatusServiceUnavailable, "GET", "/readyz?max_stale=1h", ""); !strings.Contains(got, "no word from a leader since this node started") {
+	if got := r.call(http.StatusServiceUnavailable, "GET", "/readyz?max_stale=1h", ""); !strings.Contains(got, "no contact with a leader since this node started") {
 		t.Errorf("readiness of a node that has not heard of a leader: %s", got)
 	}
 	// A member that comes back waits for 5 s at most; one that has never had all links waits on.

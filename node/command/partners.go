@@ -57,7 +57,7 @@ func printPartners(w io.Writer, answer []byte) error {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", p.Name, p.Waiting, p.Sent, p.Refused, client.Printable(cmp.Or(p.Problem, "-")))
 	}
 	if u := v.Unknown; u.Waiting+u.Refused > 0 {
-		fmt.Fprintf(w, "(clicks not known)\t%d\t-\t%d\t%s\n", u.Waiting, u.Refused, "partners that params chooses may have missed these conversions")
+		fmt.Fprintf(w, "(clicks not known)\t%d\t-\t%d\t%s\n", u.Waiting, u.Refused, "partners with --params may have missed these conversions")
 	}
 	return nil
 }

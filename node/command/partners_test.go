@@ -24,7 +24,7 @@ func TestPartners(t *testing.T) {
 	on("partners", "get", "acme").want(t, exitOK, "url           https://acme.example/pb?c={sub2}\n")
 	on("partners", "set", "acme").want(t, exitUsage, "nothing to set")
 	on("partners", "set", "acme", "--params", "sub1").want(t, exitUsage, `--params: "sub1" has no =`)
-	on("partners", "set", "acme", "--payout-share", "700").want(t, exitUsage, `--payout-share: "700" is not a number of per cent`)
+	on("partners", "set", "acme", "--payout-share", "700").want(t, exitUsage, `--payout-share: "700" is not a percentage`)
 	on("partners", "set", "new", "--method", "GET").want(t, exitUsage, `--url: "" is not absolute`)
 	on("partners", "refused", "acme").want(t, exitOK, "TIME  SALE  ORDER  ANSWER\n")
 	on("partners", "resend", "acme").want(t, exitOK)

@@ -68,7 +68,7 @@ func postbacksListCommand() *cobra.Command {
 				return fmt.Errorf("read answer: %w", err)
 			}
 			if len(page.MissingNodes) > 0 {
-				fmt.Fprintf(cmd.ErrOrStderr(), "without those of %s, which did not answer\n", strings.Join(page.MissingNodes, ", "))
+				fmt.Fprintf(cmd.ErrOrStderr(), "postbacks are missing from nodes that did not answer: %s\n", strings.Join(page.MissingNodes, ", "))
 			}
 			return printPostbacks(cmd.OutOrStdout(), page.Postbacks)
 		},

@@ -198,7 +198,7 @@ func TestRecover(t *testing.T) {
 	c.stop()
 	b.stop()
 	stdin(t, "no\n")
-	command(t, "recover", "--data-dir", c.dir).want(t, exitFailure, "a  "+a.Cluster+"  voter\n    careful: somebody answers there; if it is node a,")
+	command(t, "recover", "--data-dir", c.dir).want(t, exitFailure, "a  "+a.Cluster+"  voter\n    careful: something answers at that address; if it is node a,")
 	a.stop()
 
 	stdin(t, "b\n")
@@ -233,7 +233,7 @@ func TestJoinIsRefused(t *testing.T) {
 	}
 	join("--join", a.Cluster).want(t, exitUsage, "--join-token")
 	join("--join", a.Cluster, "--join-token", "nonsense").want(t, exitFailure, "tj_")
-	join("--join", a.Cluster, "--join-token", other.joinToken(1)).want(t, exitFailure, "not of this cluster")
+	join("--join", a.Cluster, "--join-token", other.joinToken(1)).want(t, exitFailure, "not part of this cluster")
 	join("--join", a.Cluster, "--join-token", a.joinToken(1), "--advertise", "192.0.2.7:8082").want(t, exitFailure, "address cannot be used", "start that one with --advertise")
 	join("--join", "127.0.0.1", "--join-token", "x").want(t, exitUsage, "--join", "host:port")
 	// Nobody knows it yet, so it may also choose another name.

@@ -176,7 +176,7 @@ func TestFilesOfARealNode(t *testing.T) {
 	on("export", "--format", "haproxy-map", "-o", in("out.map")).want(t, exitFailure, "other: it has tags", "--skip")
 	on("export", "--format", "haproxy-map", "--skip").want(t, exitOK, "/go/a https://x.example/a\n", "left out, as the format cannot hold them: 1")
 	on("export", "--format", "haproxy-map", "--drop-labels").want(t, exitOK, "/other https://x.example/other\n")
-	on("export", "--format", "csv", "--skip").want(t, exitUsage, "--skip: is of no use with format csv")
+	on("export", "--format", "csv", "--skip").want(t, exitUsage, "--skip: has no effect with format csv")
 }
 
 // A node that has just joined is not ready before it signs: nobody could report a

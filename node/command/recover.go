@@ -64,13 +64,13 @@ func forceRecovery(d *datadir.Dir, in io.Reader, out io.Writer) error {
 	for _, m := range found.Members {
 		fmt.Fprintf(out, "  %s  %s  %s\n", m.ID, m.Address, m.Role)
 		if m.ID == id.NodeID() && m.Role == raftstore.Replica {
-			fmt.Fprintln(out, "    it is a replica: a voter that is left, if any, may have newer links")
+			fmt.Fprintln(out, "    it is a replica: a surviving voter, if there is one, may have newer links")
 		}
 		if m.ID != id.NodeID() && answers(m.Address) {
-			fmt.Fprintf(out, "    careful: somebody answers there; if it is node %s, it is not lost, and there would be two clusters that change links\n", m.ID)
+			fmt.Fprintf(out, "    careful: something answers at that address; if it is node %s, it is not lost, and there would be two clusters that change links\n", m.ID)
 		}
 	}
-	fmt.Fprintf(out, "\nAll others are given up for good, with what only they had. Type the name of this node to continue: ")
+	fmt.Fprintf(out, "\nAll other nodes will be removed for good, and any data that only they had will be lost. Type the name of this node to continue: ")
 	if err := confirm(in, id.NodeID()); err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func forceRecovery(d *datadir.Dir, in io.Reader, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "done: node %s is the only voter of cluster %s\nwhat was there before is in %s and %s.before-*\n"+
+	fmt.Fprintf(out, "done: node %s is the only voter of cluster %s\nthe previous state is in %s and %s.before-*\n"+
 		"start it as before, and have new nodes join under new names\n", id.NodeID(), fresh.ClusterID(), done.Kept, d.File("cluster"))
 	return nil
 }

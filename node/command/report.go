@@ -147,7 +147,7 @@ func printRows(cmd *cobra.Command, answer []byte) error {
 		return err
 	}
 	if v.Since != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "note: this begins at %s; what is older is not known\n", v.Since.UTC().Format(time.RFC3339))
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: this begins at %s; there is no older data\n", v.Since.UTC().Format(time.RFC3339))
 	}
 	for _, gap := range v.Gaps {
 		fmt.Fprintf(cmd.ErrOrStderr(), "warning: clicks between %s and %s were lost\n", gap.From.UTC().Format(time.RFC3339), gap.To.UTC().Format(time.RFC3339))
@@ -156,7 +156,7 @@ func printRows(cmd *cobra.Command, answer []byte) error {
 		fmt.Fprintf(cmd.ErrOrStderr(), "note: %d new clicks are not counted yet\n", v.Behind)
 	}
 	if len(v.MissingNodes) > 0 {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: without the nodes %s, which do not answer\n", strings.Join(v.MissingNodes, ", "))
+		fmt.Fprintf(cmd.ErrOrStderr(), "warning: data is missing from nodes that do not answer: %s\n", strings.Join(v.MissingNodes, ", "))
 	}
 	return nil
 }

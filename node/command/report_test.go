@@ -51,8 +51,8 @@ func TestReport(t *testing.T) {
 	on("report", "--by", "partner").want(t, exitOK, "links         2 ", "mail-partner  1 ", "(none)        1 ", "total         4 ")
 	on("report", "--by", "country", "--filter", "partner:links").want(t, exitOK, "AT       1 ", "DE       1 ", "total    2 ")
 	on("report", "--filter", "partner:nobody").want(t, exitUsage, `there is no partner "nobody"`)
-	on("report", "--by", "contry").want(t, exitUsage, `"contry" is none of link, tag`)
-	on("report", "--by", "day,hour").want(t, exitUsage, "want one, or one with a time")
+	on("report", "--by", "contry").want(t, exitUsage, `"contry" is not one of link, tag`)
+	on("report", "--by", "day,hour").want(t, exitUsage, "want one dimension, optionally combined with a time")
 	on("report", "--filter", "DE").want(t, exitUsage, "country:DE")
 
 	file := filepath.Join(t.TempDir(), "report.csv")

@@ -103,7 +103,7 @@ func (s *statsCall) run(ctx context.Context, slug string, out, notes io.Writer) 
 // noteStats prints what the counts don't include.
 func noteStats(w io.Writer, v *admin.LinkStats) {
 	if len(v.MissingNodes) > 0 {
-		fmt.Fprintf(w, "without the clicks of nodes that do not answer: %s\n", strings.Join(v.MissingNodes, ", "))
+		fmt.Fprintf(w, "clicks are missing from nodes that do not answer: %s\n", strings.Join(v.MissingNodes, ", "))
 	}
 	for _, n := range v.Nodes {
 		if n.Behind > 0 {
@@ -111,7 +111,7 @@ func noteStats(w io.Writer, v *admin.LinkStats) {
 		}
 	}
 	for _, i := range v.Incomplete {
-		fmt.Fprintf(w, "node %s has not counted all from %s to %s\n", i.Node, i.From.Format(time.RFC3339), i.To.Format(time.RFC3339))
+		fmt.Fprintf(w, "node %s has not counted all clicks from %s to %s\n", i.Node, i.From.Format(time.RFC3339), i.To.Format(time.RFC3339))
 	}
 }
 

@@ -59,7 +59,7 @@ func printEverywhere(cmd *cobra.Command, c *client.Client) error {
 	if err != nil || e.Edits == 0 {
 		return nil
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nedits are live on all nodes after %.0f ms (median of the last %d), 99 of 100 after %.0f ms\n", e.P50Millis, e.Edits, e.P99Millis)
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "\nedits are live on all nodes after %.0f ms (median of the last %d), 99%% after %.0f ms\n", e.P50Millis, e.Edits, e.P99Millis)
 	return err
 }
 

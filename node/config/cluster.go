@@ -67,7 +67,7 @@ func (o *clusterOptions) IgnoredRole(m raftstore.Member) string {
 	if role == raftstore.Replica {
 		change = "demote"
 	}
-	return fmt.Sprintf("--role %s is ignored: it says what to join as, and this node is a %s already; POST /v1/cluster/nodes/%s/%s changes that", role, m.Wanted, m.ID, change)
+	return fmt.Sprintf("--role %s is ignored: it only applies when joining, and this node is already a %s; POST /v1/cluster/nodes/%s/%s changes that", role, m.Wanted, m.ID, change)
 }
 
 // checkDialable refuses addresses that other nodes could not dial.

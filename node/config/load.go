@@ -170,7 +170,7 @@ func syntaxFault(parse toml.ParseError) string {
 	if strings.HasPrefix(parse.Message, "Key '") {
 		return where + ": the key is there twice, want one"
 	}
-	return where + ": not TOML, want one setting a line: a text in quotes, a list of them in brackets"
+	return where + ": not TOML, want one setting per line, with strings in quotes and lists in brackets"
 }
 
 // tomlValues returns the value of a key as the command line would have it. Errors name its type and
@@ -225,7 +225,7 @@ func (o *Options) set(flags *pflag.FlagSet, flag *pflag.Flag, where string, valu
 	o.sources[flag.Name] = where
 	for _, v := range values {
 		if err := flags.Set(flag.Name, v); err != nil {
-			want := "is not a value for it"
+			want := "is not a valid value"
 			switch flag.Value.Type() {
 			case "bool":
 				want = "want true or false"

@@ -302,7 +302,7 @@ func (o *Options) parseClicks(fault faultFunc) {
 		if p.ClickDisk, err = ParseSize(o.clickDisk); err != nil {
 			fault("click-disk", "%v", err)
 		} else if p.ClickDisk < MinClickDisk {
-			fault("click-disk", "%q is too little, want at least 256MiB", o.clickDisk)
+			fault("click-disk", "%q is too small, want at least 256MiB", o.clickDisk)
 		}
 	}
 	o.parseSinks(fault)

@@ -88,7 +88,7 @@ func (h *Handler) answerError(err error) redirect.PostbackAnswer {
 		return unavailable(redirect.ProblemOutcomeUnknown, soon)
 	case errors.Is(err, raftstore.ErrNoLeader), errors.Is(err, context.DeadlineExceeded):
 		a := unavailable(redirect.ProblemNoLeader, soon)
-		a.Detail = "no node leads right now: send it again in a moment"
+		a.Detail = "there is no leader right now: send it again in a moment"
 		return a
 	case errors.Is(err, conversions.ErrBusy):
 		return unavailable(redirect.ProblemNotReady, soon)
@@ -192,7 +192,7 @@ func (h *Handler) authorize(p *redirect.Postback, rules *link.Conversions, now t
 	case err == nil || !rules.Allows(p.Client):
 		return binding, err
 	case p.Relayed:
-		return nil, maybeStale(forbidden("token", "%s needs no token, but it has passed this on for somebody else: "+
+		return nil, maybeStale(forbidden("token", "%s needs no token, but it forwarded this request for another client: "+
 			"if it is a balancer, name it with --trusted-proxy", p.Client))
 	}
 	return nil, nil
@@ -228,7 +228,7 @@ func (h *Handler) verifyClickID(text string, window time.Duration, now time.Time
 	if keys == nil {
 		return id, &refusal{
 			Status: 503, Problem: redirect.ProblemNotReady, Retry: 30 * time.Second,
-			Detail: "click ids are not signed yet: not all nodes run a version that can",
+			Detail: "click ids are not signed yet: not all nodes run a version that supports it",
 		}
 	}
 	old := now.Sub(id.Time) > window

@@ -215,7 +215,7 @@ func TestPostbacksThatAreRefused(t *testing.T) {
 		"a shorter window":  {func(s *paperStore) { s.settings.Conversions = &link.Conversions{WindowDays: 1, DefaultCurrency: "USD"} }, report(func(p *redirect.Postback) { p.ClickID = idOf(25*time.Hour, testKey) }), 410, "click_id", "1 days"},
 		"expired meanwhile": {func(s *paperStore) { s.done.Outcome = conversions.Expired }, report(), 410, "click_id", "90 days"},
 		"no keys yet":       {func(s *paperStore) { s.keys = nil }, report(), 503, "", "not signed yet"},
-		"no leader":         {func(s *paperStore) { s.fails = raftstore.ErrNoLeader }, report(), 503, "", "no node leads"},
+		"no leader":         {func(s *paperStore) { s.fails = raftstore.ErrNoLeader }, report(), 503, "", "there is no leader"},
 		"an unknown fate":   {func(s *paperStore) { s.fails = raftstore.ErrOutcomeUnknown }, report(), 503, "", "outcome unknown"},
 		"an old cluster":    {func(s *paperStore) { s.fails = raftstore.ErrUpgrade }, report(), 503, "", ""},
 		"too many":          {func(s *paperStore) { s.fails = conversions.ErrBusy }, report(), 503, "", "waiting"},

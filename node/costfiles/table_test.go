@@ -187,7 +187,7 @@ func TestBadRows(t *testing.T) {
 		"day,campaign,cost\n3/4/2026,a,1\n":                                      `2: "3/4/2026" is ambiguous; set dates=day-first or dates=month-first`,
 		"day,campaign,cost\n2026-12-32,a,1\n":                                    `2: "2026-12-32" is not a day such as 2026-12-24`,
 		"day,campaign,cost\n2027-12-20,a,1\n":                                    `2: 2027-12-20 is in the future`,
-		"day,campaign,cost\n2026-12-20,a,\"1,234\"\n":                            `2: cost: "1,234" may have its comma before decimals or between thousands`,
+		"day,campaign,cost\n2026-12-20,a,\"1,234\"\n":                            `2: cost: "1,234" has a comma that could separate decimals or thousands`,
 		"day,campaign,cost\n2026-12-20,a,-1\n":                                   `2: cost: "-1" is negative`,
 		"day,campaign,cost,currency\n2026-12-20,a,1,Euro\n":                      `2: "Euro" is not a currency`,
 		"day,campaign,cost,currency\n2026-12-20,a,1,EUR\n2026-12-20,A,1,USD\n":   `3: the row is in USD, and line 2 in EUR for the same day and clicks`,

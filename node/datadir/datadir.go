@@ -218,7 +218,7 @@ func (d *Dir) NodeID(want string) (string, error) {
 		return "", err
 	}
 	if want != "" && kept != want {
-		return "", fmt.Errorf("data directory %q belongs to node %q, not to --node-id %q: a node keeps its name for life", d.Path, kept, want)
+		return "", fmt.Errorf("data directory %q belongs to node %q, not to --node-id %q: a node can't be renamed", d.Path, kept, want)
 	}
 	return kept, nil
 }
@@ -254,7 +254,7 @@ func Keep(path, fresh string) (string, error) {
 	}
 	text := strings.TrimSpace(string(b))
 	if text == "" {
-		return "", fmt.Errorf("%s is empty: put its text back, or remove it to have a new one made", path)
+		return "", fmt.Errorf("%s is empty: restore its contents, or remove it to have a new one created", path)
 	}
 	return text, nil
 }
@@ -267,7 +267,7 @@ func refuseOpenPermissions(path string, bits fs.FileMode) error {
 		return err
 	}
 	if open := fi.Mode().Perm() & bits; open != 0 {
-		return fmt.Errorf("%s has mode %04o, so others can reach it: run chmod %04o %[1]s", path, fi.Mode().Perm(), fi.Mode().Perm()&^bits)
+		return fmt.Errorf("%s has mode %04o, so other users can access it: run chmod %04o %[1]s", path, fi.Mode().Perm(), fi.Mode().Perm()&^bits)
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ func TestNamesAndSecretsAreKept(t *testing.T) {
 	if again, err := d.NodeID(""); err != nil || again != id {
 		t.Errorf("second start: node id %q, %v, want %q", again, err, id)
 	}
-	if _, err := d.NodeID("other"); err == nil || !strings.Contains(err.Error(), "a node keeps its name") {
+	if _, err := d.NodeID("other"); err == nil || !strings.Contains(err.Error(), "a node can't be renamed") {
 		t.Errorf("another node id: %v", err)
 	}
 	token, err := d.AdminToken()

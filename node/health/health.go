@@ -184,7 +184,7 @@ func (w *Watcher) Cluster() admin.Cluster {
 	c := admin.Cluster{ID: w.options.ClusterID, Leader: own.Leader, Term: own.Term, Warnings: []string{}}
 	if why := w.removed.Load(); why != nil {
 		c.Leader = "" // the one it knew leads the others
-		c.Warnings = append(c.Warnings, *why+": it no longer gets changes of links. "+afterRemoval)
+		c.Warnings = append(c.Warnings, *why+": it no longer receives link changes. "+afterRemoval)
 	}
 	if w.options.Network.Rotating() {
 		c.Warnings = append(c.Warnings, "a rotation of the cluster's CA is unfinished: if none is under way, call it again: "+

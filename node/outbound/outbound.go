@@ -14,7 +14,7 @@ import (
 )
 
 // ErrNotPublic is returned for a server without an address that may be called.
-var ErrNotPublic = errors.New("its address is not public; private_networks of the settings can allow it")
+var ErrNotPublic = errors.New("its address is not public; the setting private_networks can allow it")
 
 // dialTimeout is for each address of a server that has several.
 const dialTimeout = 5 * time.Second

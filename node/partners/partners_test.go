@@ -304,7 +304,7 @@ func runUntil(t *testing.T, s *paperStore, ok func() bool) {
 func TestAnswersOfPartners(t *testing.T) {
 	for status, want := range map[int]string{
 		200: "sent ", 204: "sent ", 400: "refused 400 Bad Request", 409: "refused 409 Conflict", 422: "refused 422 Unprocessable Entity", 404: "failed 404 Not Found",
-		302: "failed 302 Found: redirects are not followed, name the URL where they lead", 503: "failed 503 Service Unavailable",
+		302: "failed 302 Found: redirects are not followed, use the final URL", 503: "failed 503 Service Unavailable",
 	} {
 		s := newPaperStore()
 		d := newDesk(t, func(r *http.Request, form string) int {
@@ -347,8 +347,8 @@ turnout_partner_postbacks_refused 0
 func TestWarningsKeepSecrets(t *testing.T) {
 	s := newPaperStore()
 	for problem, want := range map[string]string{
-		"404 Not Found: no page /pb?password=x": "and 0 wait: 404 Not Found; see turnout partners",
-		"connect to 127.0.0.1: not public":      "and 0 wait: connect to 127.0.0.1: not public; see turnout partners",
+		"404 Not Found: no page /pb?password=x": "and has 0 waiting: 404 Not Found; see turnout partners",
+		"connect to 127.0.0.1: not public":      "and has 0 waiting: connect to 127.0.0.1: not public; see turnout partners",
 	} {
 		s.problem = problem
 		if got := testSender(s, nil).Warnings(); len(got) != 1 || !strings.HasSuffix(got[0], want) {

@@ -61,7 +61,7 @@ func (s *Sender) send(ctx context.Context, p *partners.Partner, b *partners.Post
 		answer += ": " + text
 	}
 	if res.StatusCode/100 == 3 {
-		answer += ": redirects are not followed, name the URL where they lead"
+		answer += ": redirects are not followed, use the final URL"
 	}
 	out := result{answer: answer}
 	switch res.StatusCode {

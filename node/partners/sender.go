@@ -211,7 +211,7 @@ func (s *Sender) Warnings() (list []string) {
 		c := counts[name]
 		if name == "" {
 			if time.Since(c.RefusedAt) < tellFor {
-				list = append(list, "partners did not hear of some conversions, as nothing is known of their clicks: see turnout partners")
+				list = append(list, "partners were not notified of some conversions, because their clicks are unknown: see turnout partners")
 			}
 			continue
 		}
@@ -220,7 +220,7 @@ func (s *Sender) Warnings() (list []string) {
 			if '0' <= problem[0] && problem[0] <= '9' { // a status, and a text that may repeat the URL with its secrets
 				problem, _, _ = strings.Cut(problem, ":")
 			}
-			list = append(list, fmt.Sprintf("partner %s gets no postbacks since %s, and %d wait: %s; see turnout partners", name, c.Since.Format(time.DateTime), c.Waiting, problem))
+			list = append(list, fmt.Sprintf("partner %s has received no postbacks since %s, and has %d waiting: %s; see turnout partners", name, c.Since.Format(time.DateTime), c.Waiting, problem))
 		}
 		if time.Since(c.RefusedAt) < tellFor {
 			list = append(list, fmt.Sprintf("postbacks to partner %s were refused in the last %d hours: see turnout partners refused %s", name, tellFor/time.Hour, name))

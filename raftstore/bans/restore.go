@@ -64,7 +64,7 @@ func CheckAge(key, body []byte) error {
 	return d.Done()
 }
 
-func badKey(key []byte) error { return fmt.Errorf("%w: no key of a ban: %x", record.ErrCorrupt, key) }
+func badKey(key []byte) error { return fmt.Errorf("%w: not a ban key: %x", record.ErrCorrupt, key) }
 
 // Restore adds the bans and graces of a backup to those that are there, of which it
 // replaces those of the same addresses. The numbers of them follow.

@@ -166,7 +166,7 @@ func Prefix(a netip.Addr) (netip.Prefix, error) {
 		bits = bitsIPv4
 	}
 	if !a.IsValid() || !clientOf(a).valid() || a.Is6() && clientOf(a) >= firstMulticast {
-		return netip.Prefix{}, fmt.Errorf("%w: %q is no client's address", ErrNotBannable, a)
+		return netip.Prefix{}, fmt.Errorf("%w: %q is not a client address", ErrNotBannable, a)
 	}
 	return netip.PrefixFrom(a, bits).Masked(), nil
 }

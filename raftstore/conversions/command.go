@@ -130,7 +130,7 @@ func (c *Conversion) check() error {
 	case c.Clicked.IsZero() || c.Clicked.Year() < 1970 || c.Clicked.Year() > 9999:
 		return fmt.Errorf("time of the click %v is out of range", c.Clicked)
 	case len(c.TxID) > MaxTxID || !printable(c.TxID):
-		return fmt.Errorf("transaction of %d bytes is longer than %d, or has bytes that are no text", len(c.TxID), MaxTxID)
+		return fmt.Errorf("transaction of %d bytes is longer than %d, or has bytes that are not text", len(c.TxID), MaxTxID)
 	case !c.Status.known():
 		return fmt.Errorf("conversion status %d is unknown", c.Status)
 	case err != nil:
@@ -138,7 +138,7 @@ func (c *Conversion) check() error {
 	case payout != c.Payout:
 		return fmt.Errorf("payout %q is not in the form %q", c.Payout, payout)
 	case len(c.Currency) != 3 || strings.Trim(c.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "":
-		return fmt.Errorf("currency %q is not three capitals", c.Currency)
+		return fmt.Errorf("currency %q is not three capital letters", c.Currency)
 	case len(c.Domain) > record.MaxName || len(c.Slug) > maxSlugText:
 		return errors.New("domain or slug is too long")
 	case c.Verdict > maxVerdict || c.Score > maxScore:

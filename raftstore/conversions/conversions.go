@@ -197,7 +197,7 @@ func (o *Conversions) AdoptConversions(ctx context.Context, after uint64) error 
 			}
 			more = r.More
 		}
-		o.logger.Info("conversions of a node that is gone are put into this node's log", "from", from)
+		o.logger.Info("adopted the conversions of a node that is gone", "from", from)
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ const (
 )
 
 // ErrFull says that there are MaxCosts.
-var ErrFull = errors.New("there are 200,000 costs already, and no more are kept")
+var ErrFull = errors.New("the limit of 200,000 costs has been reached")
 
 // Link is the name of the condition that a click is on a link, whose value is the link's number. All others are
 // parameters of the click.

@@ -148,7 +148,7 @@ func (c *Change) Append(dst []byte) []byte {
 // Decode reads the change that is stored under a key.
 func Decode(key, body []byte) (*Change, error) {
 	if len(key) != 8 {
-		return nil, fmt.Errorf("%w: %x is no change", record.ErrCorrupt, key)
+		return nil, fmt.Errorf("%w: %x is not a change", record.ErrCorrupt, key)
 	}
 	d := record.Decode(body)
 	c := &Change{ID: binary.BigEndian.Uint64(key), Time: d.Time("time of change"), Author: DecodeAuthor(&d)}
@@ -181,7 +181,7 @@ const versionTail = 1 + 8
 func SplitVersionKey(key []byte) (linkKey []byte, change uint64, err error) {
 	at := len(key) - versionTail
 	if at <= 0 || key[at] != 0 {
-		return nil, 0, fmt.Errorf("%w: %q is no version of a link", record.ErrCorrupt, key)
+		return nil, 0, fmt.Errorf("%w: %q is not a version of a link", record.ErrCorrupt, key)
 	}
 	return key[:at], binary.BigEndian.Uint64(key[at+1:]), nil
 }

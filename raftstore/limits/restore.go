@@ -54,7 +54,7 @@ func Check(key, body []byte) error {
 		}
 		return err
 	}
-	return fmt.Errorf("%w: no key of a limit: %x", record.ErrCorrupt, key)
+	return fmt.Errorf("%w: not a limit key: %x", record.ErrCorrupt, key)
 }
 
 // Restore brings back the accounts of a backup, with all leases ended: nobody knows what

@@ -191,7 +191,7 @@ func (l *Link) UnmarshalBinary(b []byte) error {
 	case versionFallback:
 		last = lastField
 	default:
-		return fmt.Errorf("%w: format %d, known are %d to %d", ErrVersion, b[0], versionPlain, versionFallback)
+		return fmt.Errorf("%w: format %d, want %d to %d", ErrVersion, b[0], versionPlain, versionFallback)
 	}
 	*l = *New()
 	r := reader{rest: string(b[1:])} // one copy, which all strings of the link share

@@ -18,7 +18,7 @@ func TestTargetCheckSettings(t *testing.T) {
 		`{"check_targets":"daily"}`:              `check_targets: is "daily"; it must be a time of 1s to 30d`,
 		`{"check_targets":"1ms"}`:                `check_targets: is "1ms"`,
 		`{"check_targets":"31d"}`:                `check_targets: is "31d"`,
-		`{"private_networks":["10.0.0.1/8"]}`:    `private_networks: "10.0.0.1/8" has bits behind its prefix; write 10.0.0.0/8`,
+		`{"private_networks":["10.0.0.1/8"]}`:    `private_networks: "10.0.0.1/8" has host bits set; write 10.0.0.0/8`,
 		`{"private_networks":["shop.internal"]}`: `private_networks: "shop.internal" is not an address or a network`,
 	} {
 		s, err := DecodeSettings([]byte(body))

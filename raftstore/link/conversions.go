@@ -198,7 +198,7 @@ func ParseNetwork(text string) (netip.Prefix, error) {
 	case err != nil || p.Addr().Is4In6():
 		return p, fmt.Errorf("%s is not an address or a network; write one such as 203.0.113.0/24", quote(text))
 	case p != p.Masked():
-		return p, fmt.Errorf("%s has bits behind its prefix; write %s", quote(text), p.Masked())
+		return p, fmt.Errorf("%s has host bits set; write %s", quote(text), p.Masked())
 	}
 	return p, nil
 }

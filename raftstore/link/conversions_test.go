@@ -69,7 +69,7 @@ func TestBadConversionSettings(t *testing.T) {
 		`{"conversions":[]}`:                                         "conversions: the JSON must be an object",
 		`{"conversions":{"window_days":0}}`:                          "conversions.window_days: is 0; it must be 1 to 400",
 		`{"conversions":{"window_days":401}}`:                        "conversions.window_days: is 401",
-		`{"conversions":{"allowed_sources":["10.0.0.1/8"]}}`:         `conversions.allowed_sources: "10.0.0.1/8" has bits behind its prefix; write 10.0.0.0/8`,
+		`{"conversions":{"allowed_sources":["10.0.0.1/8"]}}`:         `conversions.allowed_sources: "10.0.0.1/8" has host bits set; write 10.0.0.0/8`,
 		`{"conversions":{"allowed_sources":["10.0.0.0/33"]}}`:        `conversions.allowed_sources: "10.0.0.0/33" is not an address`,
 		`{"conversions":{"allowed_sources":["fe80::1%eth0"]}}`:       `is not an address`,
 		`{"conversions":{"allowed_sources":["::ffff:1.2.3.0/120"]}}`: `is not an address`,

@@ -42,13 +42,13 @@ func checkFiles(files map[string]string) error {
 	size := 0
 	for path, text := range files {
 		if path != robotsFile && (!strings.HasPrefix(path, wellKnown) || strings.HasSuffix(path, "/")) {
-			return fieldErrorf("files", `%s can't be served; there may be "robots.txt" and what is below ".well-known/"`, quote(path))
+			return fieldErrorf("files", `%s can't be served; only "robots.txt" and files under ".well-known/" are allowed`, quote(path))
 		}
 		if err := checkSlug("x/"+path, Exact); err != nil { // ".well-known" begins no link
-			return fieldErrorf("files", "%s is no path: %v", quote(path), err)
+			return fieldErrorf("files", "%s is not a valid path: %v", quote(path), err)
 		}
 		if text == "" || !utf8.ValidString(text) {
-			return fieldErrorf("files", "%s must have a text", quote(path))
+			return fieldErrorf("files", "%s must have non-empty UTF-8 text", quote(path))
 		}
 		size += len(path) + len(text)
 	}

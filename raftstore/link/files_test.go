@@ -24,11 +24,11 @@ func TestFilesOfADomain(t *testing.T) {
 	for body, want := range map[string]string{
 		`{"files":"x"}`:                                `files: the JSON must be an object`,
 		`{"files":{"robots.txt":1}}`:                   `files.robots.txt: must be a string`,
-		`{"files":{"robots.txt":""}}`:                  `files: "robots.txt" must have a text`,
-		`{"files":{"/robots.txt":"x"}}`:                `files: "/robots.txt" can't be served; there may be "robots.txt"`,
+		`{"files":{"robots.txt":""}}`:                  `files: "robots.txt" must have non-empty UTF-8 text`,
+		`{"files":{"/robots.txt":"x"}}`:                `files: "/robots.txt" can't be served; only "robots.txt"`,
 		`{"files":{"index.html":"x"}}`:                 `files: "index.html" can't be served`,
 		`{"files":{".well-known/":"x"}}`:               `files: ".well-known/" can't be served`,
-		`{"files":{".well-known/../x":"x"}}`:           `files: ".well-known/../x" is no path`,
+		`{"files":{".well-known/../x":"x"}}`:           `files: ".well-known/../x" is not a valid path`,
 		`{"files":{".well-known/x":"` + long + `"}}`:   `files: has 262157 bytes; at most 262144 are allowed together`,
 		`{"files":{"robots.txt":"a","robots.txt":""}}`: `files.robots.txt: is given twice`,
 	} {

@@ -39,7 +39,7 @@ func TestFraudPolicyOfSettings(t *testing.T) {
 func TestFraudPolicyIsChecked(t *testing.T) {
 	for doc, want := range map[string]string{
 		`{"fraud":7}`:                                                                               "fraud: must be an object, not 7",
-		`{"fraud":{"signals":{"x":1}}}`:                                                             "fraud.signals.x: is not known here",
+		`{"fraud":{"signals":{"x":1}}}`:                                                             "fraud.signals.x: is not a known field",
 		`{"fraud":{"invalid":1}}`:                                                                   "fraud.invalid: is 1; want a score from 50",
 		`{"fraud":{"block":["10.0.0.0/x"]}}`:                                                        "fraud.block.0: ",
 		`{"fraud":{"action":"reroute","target":"ftp://e.com/"}}`:                                    "fraud.target: ",

@@ -68,9 +68,9 @@ func CheckCertificateName(host string) error {
 	case isIP(name):
 		return fieldErrorf("https", "%s is an address; certificates are ordered for names such as go.example.com", quote(host))
 	case strings.Contains(name, "_"):
-		return fieldErrorf("https", "%s has an underscore, and no authority certifies such names; use a hyphen", quote(host))
+		return fieldErrorf("https", "%s has an underscore, and no authority issues certificates for such names; use a hyphen", quote(host))
 	case !strings.Contains(name, "."):
-		return fieldErrorf("https", "%s is known in one network only; certificates are ordered for public names such as go.example.com", quote(host))
+		return fieldErrorf("https", "%s is a local name; certificates are ordered for public names such as go.example.com", quote(host))
 	}
 	return nil
 }

@@ -206,7 +206,7 @@ func parseMacro(word string, sc scope) (part, error) {
 type unknownMacro string
 
 func (m unknownMacro) Error() string {
-	return fmt.Sprintf("has the unknown macro %s; known are %s; write %s for the braces themselves",
+	return fmt.Sprintf("has the unknown macro %s; valid macros are %s; write %s for the braces themselves",
 		quote("{"+string(m)+"}"), knownMacros, quote("{{"+string(m)+"}}"))
 }
 

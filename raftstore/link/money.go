@@ -26,7 +26,7 @@ func ParsePayout(s string) (Payout, error) {
 	}
 	switch {
 	case !isDigits(whole), point && !isDigits(part):
-		return "", fmt.Errorf("%s is not an amount; write digits with at most one point among them, such as 12.50", quote(s))
+		return "", fmt.Errorf("%s is not an amount; write digits with at most one decimal point, such as 12.50", quote(s))
 	case len(whole)+len(part) > maxPayoutDigits:
 		return "", fmt.Errorf("%s has %d digits; at most %d are kept exactly", quote(s), len(whole)+len(part), maxPayoutDigits)
 	}

@@ -42,7 +42,7 @@ func (l *Link) Repairs(given *Link) []*FieldError {
 	before := given.targets()
 	for i, t := range l.targets() {
 		if t.url != before[i].url {
-			repairs = append(repairs, &FieldError{t.field, fmt.Sprintf("%s was made %s", quote(before[i].url), quote(t.url))})
+			repairs = append(repairs, &FieldError{t.field, fmt.Sprintf("%s was changed to %s", quote(before[i].url), quote(t.url))})
 		}
 	}
 	return repairs

@@ -109,8 +109,8 @@ func TestRepairsAreTold(t *testing.T) {
 	for _, r := range l.Repairs(given) {
 		told = append(told, r.Error())
 	}
-	want := `expired_target: "https://shop.example/ä" was made "https://shop.example/%C3%A4"` + "\n" +
-		`split[0].target: "shop.example/a" was made "https://shop.example/a"`
+	want := `expired_target: "https://shop.example/ä" was changed to "https://shop.example/%C3%A4"` + "\n" +
+		`split[0].target: "shop.example/a" was changed to "https://shop.example/a"`
 	if got := strings.Join(told, "\n"); got != want {
 		t.Errorf("told\n%s\nwant\n%s", got, want)
 	}

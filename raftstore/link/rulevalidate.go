@@ -66,7 +66,7 @@ func (l *Link) checkSplit() error {
 		total += v.Weight
 	}
 	if total == 0 {
-		return fieldErrorf("split", "has no weight above 0, so that nobody could be sent anywhere")
+		return fieldErrorf("split", "has no weight above 0, so no variant could be chosen")
 	}
 	return nil
 }

@@ -208,7 +208,7 @@ func checkSchemes(schemes []string) error {
 		}
 		switch name {
 		case "javascript", "data", "vbscript", "file", "blob", "about", "filesystem", "view-source":
-			return fmt.Errorf("%q can never be allowed: it would run or show what the link carries, on no host", name)
+			return fmt.Errorf("%q can never be allowed: such URLs run code or show content instead of leading to a host", name)
 		}
 	}
 	return nil

@@ -104,7 +104,7 @@ func checkPath(slug, path string) error {
 	first := true
 	for segment := range strings.SplitSeq(path, "/") {
 		if segment == "." || segment == ".." {
-			return fmt.Errorf("%s has the segment %q, which browsers resolve before they ask", quote(slug), segment)
+			return fmt.Errorf("%s has the segment %q, which browsers resolve before sending the request", quote(slug), segment)
 		}
 		if first && (segment == "_" || strings.EqualFold(segment, ".well-known")) {
 			return fmt.Errorf("%s begins with %q, which is reserved", quote(slug), segment+"/")

@@ -39,7 +39,7 @@ func checkTargetURL(target string, macros bool, sc scope, s *Settings) error {
 		return err
 	}
 	if macroAt >= 0 && macroAt < u.end {
-		return fmt.Errorf("has a macro in its scheme or host; macros may stand only behind %s", u.behind())
+		return fmt.Errorf("has a macro in its scheme or host; macros are only allowed after %s", u.behind())
 	}
 	if u.scheme == "intent" && slices.ContainsFunc(parts, func(p part) bool { return p.raw }) {
 		return errors.New("has a raw macro, which could change the scheme inside an intent; leave out the +")
@@ -133,7 +133,7 @@ func (u *targetURL) check(s *Settings) error {
 		if port := u.whole[len(u.scheme)+1:]; looksLikeHost(u.scheme) && port != "" && isDigits(port[:1]) {
 			return fmt.Errorf("has no scheme; write %s", quote("https://"+u.whole))
 		}
-		return fmt.Errorf("has the scheme %q; allowed are %s", u.scheme, strings.Join(s.schemes(), ", "))
+		return fmt.Errorf("has the scheme %q; the allowed schemes are %s", u.scheme, strings.Join(s.schemes(), ", "))
 	}
 	if !isWebScheme(u.scheme) {
 		return u.checkApp()
@@ -157,7 +157,7 @@ func (u *targetURL) check(s *Settings) error {
 // checkApp checks the URL of an application, which need not have a host.
 func (u *targetURL) checkApp() error {
 	if strings.TrimPrefix(u.whole[len(u.scheme)+1:], "//") == "" {
-		return errors.New("has nothing behind its scheme")
+		return errors.New("has nothing after its scheme")
 	}
 	if u.authority == "" {
 		return nil
@@ -226,7 +226,7 @@ func (u *targetURL) checkParsed() error {
 	}
 	p, err := url.Parse(u.whole)
 	if err != nil {
-		return errors.New("is not a URL; a % that begins no %XX must be written %25")
+		return errors.New("is not a URL; a % that isn't part of a %XX must be written %25")
 	}
 	if p.Scheme != u.scheme || p.Host != u.authority || p.User != nil {
 		return errors.New("is read in different ways by different programs")

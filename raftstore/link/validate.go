@@ -179,7 +179,7 @@ func (l *Link) checkAnswer() error {
 		return fieldErrorf("priority", "is %d, but only regex links have an order; leave it out", l.Priority)
 	}
 	if l.Priority < math.MinInt32 || l.Priority > math.MaxInt32 {
-		return fieldErrorf("priority", "%d is not within %d and %d", l.Priority, math.MinInt32, math.MaxInt32)
+		return fieldErrorf("priority", "%d is not between %d and %d", l.Priority, math.MinInt32, math.MaxInt32)
 	}
 	if p := l.ReferrerPolicy; p != nil && !slices.Contains(referrerPolicies, *p) {
 		return fieldErrorf("referrer_policy", "%s is not one of %s", quote(*p), strings.Join(referrerPolicies, ", "))

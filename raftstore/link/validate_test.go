@@ -128,7 +128,7 @@ func TestValidateRefuses(t *testing.T) {
 		{func(l *Link) { l.Status = 304 }, "status: is 304"},
 		{func(l *Link) { l.Query = 9 }, "query: unknown(9)"},
 		{func(l *Link) { l.Priority = 1 }, "priority: is 1, but only regex"},
-		{func(l *Link) { l.Match, l.Slug, l.Priority = Regex, "x", 1<<31 }, "priority: 2147483648 is not within"},
+		{func(l *Link) { l.Match, l.Slug, l.Priority = Regex, "x", 1<<31 }, "priority: 2147483648 is not between"},
 		{func(l *Link) { l.ExpiresAt = &late; l.ExpiredTarget = ptr("nope") }, `expired_target: "nope" is not absolute`},
 		{func(l *Link) { l.ExpiredTarget = ptr("https://example.com/") }, "expired_target: is set, but the link never expires"},
 		{func(l *Link) { l.StartsAt, l.ExpiresAt = &late, &early }, "expires_at: 2026-01-01T00:00:00Z is not after"},

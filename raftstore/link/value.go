@@ -183,7 +183,7 @@ func (v value) string(dst *string) error {
 	}
 	var s string
 	if err := json.Unmarshal(v, &s); err != nil || lostSurrogate(v, s) {
-		return v.wrong("a string of whole characters")
+		return v.wrong("a string without unpaired surrogates")
 	}
 	*dst = s
 	return nil

@@ -89,7 +89,7 @@ func ForEach(b *bbolt.Bucket, do func(k, v []byte) error) error {
 	var last []byte
 	return b.ForEach(func(k, v []byte) error {
 		if bytes.Compare(k, last) <= 0 {
-			return fmt.Errorf("%w: key %q stands behind %q", ErrDamaged, k, last)
+			return fmt.Errorf("%w: key %q comes after %q", ErrDamaged, k, last)
 		}
 		last = k
 		return do(k, v)

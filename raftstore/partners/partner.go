@@ -63,7 +63,7 @@ func (p *Partner) Validate() error {
 		return fieldError("method", "%q is neither GET nor POST", p.Method)
 	}
 	if len(p.Statuses) == 0 {
-		return fieldError("statuses", "is empty, so that the partner would hear of nothing; want some of lead, sale and rejected")
+		return fieldError("statuses", "is empty, so the partner would never be notified; want one or more of lead, sale and rejected")
 	}
 	for _, s := range p.Statuses {
 		if _, err := conversions.ParseStatus(s); err != nil {
@@ -82,7 +82,7 @@ func (p *Partner) Validate() error {
 	}
 	share, err := link.ParsePayout(string(p.Share))
 	if err != nil || share.Compare("100") > 0 {
-		return fieldError("payout_share", `%q is not a number of per cent from "0" to "100"`, string(p.Share))
+		return fieldError("payout_share", `%q is not a percentage from "0" to "100"`, string(p.Share))
 	}
 	p.Share = share
 	_, err = p.Key()
@@ -142,7 +142,7 @@ func ParseURL(text string) (*URL, error) {
 			return bad("has a lone {; write %%7B for the character itself")
 		}
 		if !slices.Contains(Macros, name) && Param(name) == "" {
-			return bad("has the unknown macro {%.40s}; known are %s, sub1 to sub20 and query.NAME", name, strings.Join(Macros, ", "))
+			return bad("has the unknown macro {%.40s}; valid macros are %s, sub1 to sub20 and query.NAME", name, strings.Join(Macros, ", "))
 		}
 		u.parts, rest = append(u.parts, name), after
 	}
@@ -151,11 +151,11 @@ func ParseURL(text string) (*URL, error) {
 	case err != nil || base.Scheme != "http" && base.Scheme != "https" || base.Host == "":
 		return bad("%.100q is not absolute; want one like https://partner.example/postback?cid={sub1}", text)
 	case base.User != nil:
-		return bad("has a user in it; put what proves who calls into the query")
+		return bad("has a user name in it; put credentials in the query instead")
 	case strings.Contains(text, "#"):
-		return bad("has a #, and nothing behind it would be sent; write %%23 for the character itself")
+		return bad("has a #, and nothing after it would be sent; write %%23 for the character itself")
 	case len(u.parts) > 1 && !strings.Contains(u.parts[0], "?"):
-		return bad("has the macro {%s} in front of the ?; macros stand in the query, where no value can lead elsewhere", u.parts[1])
+		return bad("has the macro {%s} before the ?; macros are only allowed in the query, where they can't change the destination", u.parts[1])
 	}
 	return u, nil
 }

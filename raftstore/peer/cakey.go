@@ -40,7 +40,7 @@ func (n *Network) dropCAKey(context.Context) error {
 	if len(n.id.current.Load().caKeys) == 0 || len(n.store().Members()) == 0 || ok && (m.Role == raftstore.Voter || m.Wanted == raftstore.Voter) {
 		return nil
 	}
-	n.options.Logger.Info("this node is no voter: its copy of the CA's key is removed")
+	n.options.Logger.Info("this node is not a voter: removed its copy of the CA's key")
 	return n.id.change(func(c *credentials) error {
 		c.caKeys = nil
 		return nil
@@ -95,7 +95,7 @@ func (n *Network) sendCAKeys(ctx context.Context, m raftstore.Member, next *x509
 func (n *Network) serveCAKey(r *http.Request) (any, error) {
 	from := caller(r)
 	if m, ok := n.store().Member(from.node); !ok || m.Role != raftstore.Voter {
-		return nil, fmt.Errorf("%w: node %q is no voter, and the CA's key comes from voters", ErrRefused, from.node)
+		return nil, fmt.Errorf("%w: node %q is not a voter, and the CA's key comes from voters", ErrRefused, from.node)
 	}
 	var in caKeys
 	if err := decode(r, &in); err != nil {
@@ -123,7 +123,7 @@ func (n *Network) serveCAKey(r *http.Request) (any, error) {
 				return badRequestf("key %d: %w", i, err)
 			}
 			if !slices.ContainsFunc(slices.Concat(cas, next), func(ca *x509.Certificate) bool { return key.PublicKey.Equal(ca.PublicKey) }) {
-				return badRequestf("key %d is of no CA of this cluster", i)
+				return badRequestf("key %d does not belong to any CA of this cluster", i)
 			}
 			c.caKeys = append(c.caKeys, key)
 		}

@@ -47,12 +47,12 @@ func (n name) uri() *url.URL {
 // that two readers can't take one certificate for two nodes.
 func nameOf(c *x509.Certificate) (name, error) {
 	if len(c.URIs) != 1 {
-		return name{}, fmt.Errorf("certificate has %d URIs, that of a node has one", len(c.URIs))
+		return name{}, fmt.Errorf("certificate has %d URIs, but a node's certificate has one", len(c.URIs))
 	}
 	u := c.URIs[0]
 	id, ok := strings.CutPrefix(u.Path, "/node/")
 	if u.Scheme != scheme || !ok {
-		return name{}, fmt.Errorf("certificate is for %q, which is no node", u)
+		return name{}, fmt.Errorf("certificate is for %q, which is not a node", u)
 	}
 	joined, err := strconv.ParseUint(strings.TrimPrefix(u.RawQuery, "joined="), 10, 64)
 	n := name{u.Host, id, joined}

@@ -29,7 +29,7 @@ func (n *Network) OnClickOrigins(find clickFinder) { n.origins.Store(&find) }
 // of which it knows nothing.
 func (n *Network) ClickOrigins(ctx context.Context, node string, ticks []uint64) (map[uint64][]byte, error) {
 	if !n.hasStore() {
-		return nil, errors.New("ask for clicks: cluster port does not serve yet")
+		return nil, errors.New("ask for clicks: cluster port is not ready yet")
 	}
 	m, ok := n.store().Member(node)
 	if !ok {
@@ -47,7 +47,7 @@ func (n *Network) serveClickOrigins(r *http.Request) (any, error) {
 	}
 	find := n.origins.Load()
 	if find == nil || len(q.Ticks) > MaxClickOrigins {
-		return nil, badRequestf("clicks can't be asked for, or more than %d at a time", MaxClickOrigins)
+		return nil, badRequestf("click lookups are not available, or more than %d were requested at once", MaxClickOrigins)
 	}
 	found, err := (*find)(r.Context(), q.Ticks)
 	return clickOrigins{Origins: found}, err

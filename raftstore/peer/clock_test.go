@@ -133,7 +133,7 @@ func TestRenewalThatIsDueAtOnce(t *testing.T) {
 	was := leafEnds(b)
 	a.store.clock.add(time.Minute)
 	b = b.restart(t, a.store.clock.running(nodeLife-renewBefore+time.Hour))
-	eventually(t, "it says so", func() bool { return b.log.count("a clock is wrong") > 0 })
+	eventually(t, "it says so", func() bool { return b.log.count("the clock is wrong") > 0 })
 	if !leafEnds(b).After(was) {
 		t.Error("it has not taken the new one")
 	}
@@ -152,7 +152,7 @@ func TestRenewalThatIsTooEarly(t *testing.T) {
 	a.store.clock.add(2 * backdate)
 	was := leafEnds(b)
 	b = b.restart(t, a.store.clock.running(-backdate-time.Hour))
-	eventually(t, "it says so", func() bool { return b.log.count("a clock is wrong") > 0 })
+	eventually(t, "it says so", func() bool { return b.log.count("the clock is wrong") > 0 })
 	if !leafEnds(b).Equal(was) || b.log.count("certificate renewed") != 0 {
 		t.Error("it has taken it")
 	}

@@ -112,7 +112,7 @@ func (r *registry) refusingLocked(k kind) error {
 	case r.closed[k]:
 		return ErrClosed
 	case k == kindRaft && r.fenced != nil:
-		return fmt.Errorf("this node takes no part in the cluster: %w", r.fenced)
+		return fmt.Errorf("this node is not participating in the cluster: %w", r.fenced)
 	}
 	return nil
 }

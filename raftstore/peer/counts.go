@@ -33,7 +33,7 @@ func (n *Network) ShareCounts(ctx context.Context, b []byte) error {
 		return fmt.Errorf("share counts: %d bytes, at most %d", len(b), MaxCounts)
 	}
 	if !n.hasStore() {
-		return errors.New("share counts: cluster port does not serve yet")
+		return errors.New("share counts: cluster port is not ready yet")
 	}
 	ctx, cancel := context.WithTimeout(ctx, countsTimeout)
 	defer cancel()

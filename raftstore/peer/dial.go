@@ -28,7 +28,7 @@ func (n *Network) connectAt(k kind, id, at string, timeout time.Duration) (*conn
 	ctx, cancel := context.WithTimeout(n.ctx, timeout)
 	defer cancel()
 	if !n.hasStore() {
-		return nil, fmt.Errorf("dial node %q: cluster port does not serve yet", id)
+		return nil, fmt.Errorf("dial node %q: cluster port is not ready yet", id)
 	}
 	if err := n.conns.refusing(k); err != nil {
 		return nil, fmt.Errorf("dial node %q: %w", id, err)
@@ -45,7 +45,7 @@ func (n *Network) connectAt(k kind, id, at string, timeout time.Duration) (*conn
 				return err
 			}
 			if id != "" && c.remote.node != id {
-				return fmt.Errorf("%w: node %q answers", ErrForeign, c.remote.node)
+				return fmt.Errorf("%w: node %q answered instead", ErrForeign, c.remote.node)
 			}
 			return n.checkMember(c.remote)
 		},

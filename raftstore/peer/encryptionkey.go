@@ -21,7 +21,7 @@ func (n *Network) OnEncryptionKeys(tell func() [][]byte) { n.encryption.Store(&t
 // accept is content.
 func (n *Network) EncryptionKeys(ctx context.Context, accept func(keys [][]byte) bool) error {
 	if !n.hasStore() {
-		return errors.New("ask for the encryption key: cluster port does not serve yet")
+		return errors.New("ask for the encryption key: cluster port is not ready yet")
 	}
 	var errs []error
 	for _, m := range n.others(false) {

@@ -11,7 +11,7 @@ var (
 	// ErrForeign: the other side does not belong to this cluster, or not to the one
 	// that the join token is for, and nothing was sent to it; or, with ErrRefused, it
 	// says that this node belongs to another one.
-	ErrForeign = errors.New("other side is not of this cluster")
+	ErrForeign = errors.New("other side is not part of this cluster")
 	// ErrNotClusterPort: what listens at the address to join through is no cluster port,
 	// or is this node itself. Nothing was sent to it.
 	ErrNotClusterPort = errors.New("not a cluster port")

@@ -61,7 +61,7 @@ func (n *Network) serveForwarded(w http.ResponseWriter, r *http.Request, admin h
 		w.WriteHeader(http.StatusForbidden)
 		_ = json.NewEncoder(w).Encode(map[string]any{ // whoever called sees that it is cut
 			"type": "urn:turnout:problem:forbidden", "title": "The node may not do this", "status": http.StatusForbidden,
-			"detail": fmt.Sprintf("%s %s changes who may do what, and node %q is a replica: make the call on a voter", r.Method, r.URL.Path, from.node),
+			"detail": fmt.Sprintf("%s %s changes permissions, and node %q is a replica: make the call on a voter", r.Method, r.URL.Path, from.node),
 		})
 		return
 	}

@@ -91,7 +91,7 @@ func TestAdmissionKinds(t *testing.T) {
 		removed, foreign bool
 	}{
 		{faultf(refusedMember, "node %q %w", "b", errWasRemoved), true, false},
-		{faultf(refusedMember, "node %q is known by another key", "b"), false, false},
+		{faultf(refusedMember, "node %q is registered with a different key", "b"), false, false},
 		{faultf(refusedForeign, "%w: node %q belongs to another cluster", ErrForeign, "b"), false, true},
 		{faultf(refusedExpired, "%w: expired", ErrForeign), false, false},
 		{errors.New("this node was removed from the cluster"), false, false},

@@ -126,7 +126,7 @@ func (id *Identity) noteJoining() error {
 		return err
 	}
 	if was := string(bytes.TrimSpace(text)); was != id.node {
-		return fmt.Errorf("%s: an earlier attempt was made as node %q, not %q: go on under that name, or remove %s to begin anew", id.file(fileJoining), printable(was), id.node, id.dir)
+		return fmt.Errorf("%s: an earlier attempt was made as node %q, not %q: continue with that name, or remove %s to start over", id.file(fileJoining), printable(was), id.node, id.dir)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (id *Identity) accept(a *joinAnswer, token joinToken, now time.Time) error 
 		return errors.New("answer: it names no members")
 	}
 	if slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return clusterOfCA(ca) != a.Cluster }) {
-		return fmt.Errorf("answer: %w: a CA is not of cluster %q", ErrForeign, printable(a.Cluster))
+		return fmt.Errorf("answer: %w: a CA does not belong to cluster %q", ErrForeign, printable(a.Cluster))
 	}
 	if !slices.ContainsFunc(cas, func(ca *x509.Certificate) bool { return keyHash(ca) == token.caHash }) {
 		return fmt.Errorf("answer: %w: the CA of the token is not among its CAs", ErrForeign)
@@ -195,7 +195,7 @@ func (j *joiner) ask(ctx context.Context) (*joinAnswer, error) {
 			return answer, err
 		}
 		if p := j.options.Patience; p > 0 && !j.reached.Load() && time.Since(began)+2*backoff > p {
-			return nil, fmt.Errorf("%w: %s: %w; want the cluster port of a member that runs", ErrUnreachable, j.options.Addr, err)
+			return nil, fmt.Errorf("%w: %s: %w; want the cluster port of a running member", ErrUnreachable, j.options.Addr, err)
 		}
 		what := "the cluster cannot admit this node yet; trying again"
 		if !j.reached.Load() {
@@ -274,7 +274,7 @@ func (j *joiner) dial(ctx context.Context) (net.Conn, error) {
 	j.reached.Store(true)
 	c, err := handshake(ctx, raw, kindJoin, &tls.Config{VerifyConnection: func(s tls.ConnectionState) error {
 		if s.NegotiatedProtocol == "" {
-			return fmt.Errorf("%w: it serves TLS of another kind", ErrNotClusterPort)
+			return fmt.Errorf("%w: it serves TLS for another protocol", ErrNotClusterPort)
 		}
 		return j.verify(s.PeerCertificates)
 	}})
@@ -311,5 +311,5 @@ func (j *joiner) verify(chain []*x509.Certificate) error {
 	if n, err := nameOf(chain[0]); err == nil {
 		its = n.cluster
 	}
-	return fmt.Errorf("%w: it does not have the CA that the token names (it says that its cluster is %s). Either the address or the token is of another cluster, or the CA was rotated since the token was made, or somebody is in between. The token was not sent", ErrForeign, its)
+	return fmt.Errorf("%w: it does not have the CA that the token names (it says that its cluster is %s). Either the address or the token belongs to another cluster, or the CA was rotated since the token was made, or the connection is being intercepted. The token was not sent", ErrForeign, its)
 }

@@ -117,7 +117,7 @@ func (n *Network) admitNode(ctx context.Context, j *joinRequest) (*joinAnswer, e
 		return nil, raftstore.ErrNoLeader
 	}
 	if !n.id.HasCAKey() {
-		return nil, fmt.Errorf("%w: node %q leads and waits for another voter to hand it over", ErrNoCAKey, n.id.node)
+		return nil, fmt.Errorf("%w: node %q is the leader, and is waiting for another voter to hand over the key", ErrNoCAKey, n.id.node)
 	}
 	secret := sha256.Sum256([]byte(j.Secret))
 	// The store refuses one on loopback beside one that is not, and says what helps.

@@ -28,7 +28,7 @@ const (
 var keepAlive = net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}
 
 // errProtocol is the error of a handshake for none of our kinds.
-var errProtocol = errors.New("client asks for no protocol of a cluster port")
+var errProtocol = errors.New("client did not request a cluster protocol")
 
 // accept takes connections until the listener is closed. Each one makes its handshake on a
 // goroutine of its own.

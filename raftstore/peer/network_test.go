@@ -60,7 +60,7 @@ func TestDialChecksWhoAnswers(t *testing.T) {
 		t.Error("nobody listens there")
 	}
 	b.at = c.at
-	if _, err := a.dialRaft(b, "to b"); !errors.Is(err, ErrForeign) || !strings.Contains(err.Error(), `node "c" answers`) {
+	if _, err := a.dialRaft(b, "to b"); !errors.Is(err, ErrForeign) || !strings.Contains(err.Error(), `node "c" answered`) {
 		t.Errorf("c answered for b: %v", err)
 	}
 	if got := c.raftHeard(); got != "" {
@@ -256,7 +256,7 @@ func TestNothingWorksBeforeServe(t *testing.T) {
 	b := newBoard()
 	id := must(Create(CreateOptions{Dir: t.TempDir() + "/cluster", NodeID: "a"}))
 	n := must(New(Options{Listener: listen(t), Identity: id}))
-	if _, err := n.Dial("b@127.0.0.1:1", time.Second); err == nil || !strings.Contains(err.Error(), "does not serve yet") {
+	if _, err := n.Dial("b@127.0.0.1:1", time.Second); err == nil || !strings.Contains(err.Error(), "is not ready yet") {
 		t.Errorf("dial: %v", err)
 	}
 	if n.Rotating() {

@@ -50,7 +50,7 @@ func readKeys(path string) ([]*ecdsa.PrivateKey, error) {
 		return nil, err
 	}
 	if fi.Mode().Perm()&0o077 != 0 {
-		return nil, fmt.Errorf("%s has mode %04o, so others can reach the key in it: run chmod 0600 %[1]s", path, fi.Mode().Perm())
+		return nil, fmt.Errorf("%s has mode %04o, so other users can access the key in it: run chmod 0600 %[1]s", path, fi.Mode().Perm())
 	}
 	return readPEM(path, pemKey, parseKey)
 }

@@ -45,7 +45,7 @@ func (n *Network) renew(ctx context.Context) error {
 	if r.node != n.id.node || r.key != n.id.Key() {
 		return fmt.Errorf("new certificate is for node %q, or for another key", r.node)
 	}
-	wrongClock := fmt.Errorf("new certificate is in force from %s to %s: a clock is wrong, that of this node or of the one that signed it",
+	wrongClock := fmt.Errorf("new certificate is valid from %s to %s: the clock is wrong on this node or on the one that signed it",
 		leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 	if n.options.Now().Before(leaf.NotBefore) {
 		return wrongClock // the one at hand may be better

@@ -102,12 +102,12 @@ func (r *rotation) step(ctx context.Context) (done bool, err error) {
 		return false, r.setTrust(ctx, pre, "sign with the new CA", cas[1], cas[0])
 	case len(cas) == 2:
 		if err := r.awaitAll(ctx, r.hasRenewed(cas[0])); err != nil {
-			return false, left("The new CA signs, and the old one is accepted until every member has a new certificate, where the next call goes on", err)
+			return false, left("The new CA signs, and the old one is accepted until every member has a new certificate; the next call continues from there", err)
 		}
 		safe := r.safe(cas[0])
 		return safe, r.setTrust(ctx, pre, "refuse the old CA", cas[0])
 	default:
-		return false, fmt.Errorf("the cluster has %d CAs, which no step of a rotation leaves", len(cas))
+		return false, fmt.Errorf("the cluster has %d CAs, which should never happen in a rotation", len(cas))
 	}
 }
 
@@ -211,7 +211,7 @@ func (n *Network) awaitAll(ctx context.Context, ok func(context.Context, raftsto
 			return nil
 		}
 		if now := strings.Join(waiting, ", "); now != told {
-			n.options.Logger.Info("rotation of the CA waits for members", "members", now, "error", missing(errs))
+			n.options.Logger.Info("CA rotation is waiting for members", "members", now, "error", missing(errs))
 			told = now
 		}
 		select {
@@ -251,7 +251,7 @@ func (n *Network) hasRenewed(ca *x509.Certificate) func(context.Context, raftsto
 			c.cut()
 		}
 		if leaf.CheckSignatureFrom(ca) != nil {
-			return errors.New("its certificate is by the old CA")
+			return errors.New("its certificate is signed by the old CA")
 		}
 		return nil
 	}

@@ -128,7 +128,7 @@ func TestRotateWithoutAll(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	rotated := make(chan error, 1)
 	go func() { rotated <- a.RotateCA(ctx) }()
-	eventually(t, "it waits for c alone", func() bool { return a.log.count("waits for members\" members=c ") > 0 })
+	eventually(t, "it waits for c alone", func() bool { return a.log.count("is waiting for members\" members=c ") > 0 })
 	cancel()
 	if err := <-rotated; !isMissing(err) || !strings.Contains(err.Error(), `node "c"`) || strings.Contains(err.Error(), `node "b"`) {
 		t.Errorf("without a replica: %v", err)

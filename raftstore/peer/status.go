@@ -29,7 +29,7 @@ func (n *Network) Status(ctx context.Context, m raftstore.Member) (Status, error
 		case <-n.serving:
 			return n.ownStatus(), nil
 		case <-ctx.Done():
-			return Status{}, errors.New("cluster port does not serve yet")
+			return Status{}, errors.New("cluster port is not ready yet")
 		}
 	}
 	var s Status

@@ -92,7 +92,7 @@ func (n *Network) checkMember(r remote) error {
 	m, ok := n.store().Member(r.node)
 	switch {
 	case ok && m.Key != [32]byte{} && m.Key != r.key:
-		return faultf(refusedMember, "%w: node %q is known by another key", raftstore.ErrNotMember, r.node)
+		return faultf(refusedMember, "%w: node %q is registered with a different key", raftstore.ErrNotMember, r.node)
 	case ok:
 		return nil
 	case len(n.store().Members()) == 0:
@@ -114,7 +114,7 @@ func (n *Network) checkSeed(r remote) error {
 	if r.joined > n.id.current.Load().name.joined {
 		return nil
 	}
-	return faultf(refusedMember, "%w: node %q was no member when this node joined", raftstore.ErrNotMember, r.node)
+	return faultf(refusedMember, "%w: node %q was not a member when this node joined", raftstore.ErrNotMember, r.node)
 }
 
 // trusted returns the CAs whose certificates are accepted; the first one signs. The cluster

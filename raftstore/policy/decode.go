@@ -52,7 +52,7 @@ func members(b json.RawMessage, path string, set func(name string, v json.RawMes
 				known, _ := set(other, json.RawMessage("null"))
 				return !known
 			})
-			return faultf(at, "is not known here%s", spelling.Hint(name, others))
+			return faultf(at, "is not a known field%s", spelling.Hint(name, others))
 		}
 	}
 	return nil
@@ -101,7 +101,7 @@ func networks(v json.RawMessage, path string, dst *[]netip.Prefix) error {
 		case !ok:
 			return faultf(item(path, len(list)), "%.80q is neither a network such as \"203.0.113.0/24\" nor an address", rest[1:end])
 		case p != p.Masked():
-			return faultf(item(path, len(list)), "%.80q has bits behind its prefix; write %q, or the address alone", rest[1:end], canonicalPrefix(p))
+			return faultf(item(path, len(list)), "%.80q has host bits set; write %q, or the address alone", rest[1:end], canonicalPrefix(p))
 		}
 		list, rest = append(list, canonicalPrefix(p)), rest[end+1:]
 	}

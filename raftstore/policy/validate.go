@@ -32,7 +32,7 @@ func (f *Fraud) Validate() error {
 		return faultf("suspect", "is %d; want a score from 1 to %d", f.Suspect, MaxScore)
 	}
 	if f.Invalid < f.Suspect || f.Invalid > MaxScore {
-		return faultf("invalid", "is %d; want a score from %d, which is suspect, to %d", f.Invalid, f.Suspect, MaxScore)
+		return faultf("invalid", "is %d; want a score from %d (the value of suspect) to %d", f.Invalid, f.Suspect, MaxScore)
 	}
 	if err := f.checkAction(); err != nil {
 		return err
@@ -92,9 +92,9 @@ func (s *Signal) check(path string, has shape, highest int, longest time.Duratio
 	case has.times && (s.Within < shortest || s.Within > longest || s.Within%time.Second != 0):
 		return faultf(path+".within", "is %v; want whole seconds from %v to %v", s.Within, shortest, longest)
 	case !has.counts && s.Over != 0:
-		return faultf(path+".over", "is %d; this signal counts nothing", s.Over)
+		return faultf(path+".over", "is %d; this signal has no threshold", s.Over)
 	case !has.times && s.Within != 0:
-		return faultf(path+".within", "is %v; this signal knows no time", s.Within)
+		return faultf(path+".within", "is %v; this signal has no time window", s.Within)
 	case !has.bans && s.Bans:
 		return faultf(path+".bans", "is true; this signal can't ban an address")
 	}

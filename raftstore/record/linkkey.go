@@ -24,7 +24,7 @@ func AppendLinkKey(dst []byte, k link.Key) []byte {
 func SplitLinkKey(b []byte) (domain []byte, m link.Match, slug []byte, err error) {
 	domain, rest, ok := bytes.Cut(b, []byte{0})
 	if !ok || len(rest) == 0 || len(domain) == 0 || rest[0] > byte(link.Regex) {
-		return nil, 0, nil, fmt.Errorf("%w: %q is no link key", ErrCorrupt, b)
+		return nil, 0, nil, fmt.Errorf("%w: %q is not a link key", ErrCorrupt, b)
 	}
 	return domain, link.Match(rest[0]), rest[1:], nil
 }

@@ -20,7 +20,7 @@ var (
 	ErrCounts = errors.New("counts of another node can't be read")
 	// ErrOtherKey: they were hashed with another key, as while a node has not got the
 	// cluster's yet.
-	ErrOtherKey = errors.New("counts of another node are kept with another key")
+	ErrOtherKey = errors.New("counts of another node use a different key")
 )
 
 // Counts on their way to other nodes:

@@ -68,10 +68,10 @@ func notAmount(text string) error {
 	if isMacro(text) || text == unfilledOption {
 		return fmt.Errorf("is %s, a macro that was not filled in", quote(text))
 	}
-	return fmt.Errorf("%s is not an amount; write digits with at most one point among them, such as 12.50", quote(text))
+	return fmt.Errorf("%s is not an amount; write digits with at most one decimal point, such as 12.50", quote(text))
 }
 
-var errNotPlain = errors.New("is not an amount; write digits with at most one point among them, such as 12.50")
+var errNotPlain = errors.New("is not an amount; write digits with at most one decimal point, such as 12.50")
 
 // maxExponent is as many digits as an amount may have.
 const maxExponent = 18
@@ -87,7 +87,7 @@ func plain(s string) (string, error) {
 	if last := strings.LastIndexAny(s, ".,"); last >= 0 && strings.Count(s, s[last:last+1]) == 1 {
 		whole, decimals = s[:last], s[last:]
 		if decimals[0] == ',' && len(decimals) == 4 && len(whole) <= 3 && strings.Trim(whole, "0") != "" {
-			return "", errors.New("may have its comma before decimals or between thousands; write a point before decimals, and nothing between thousands")
+			return "", errors.New("has a comma that could separate decimals or thousands; use a decimal point and no thousands separator")
 		}
 		decimals = "." + decimals[1:]
 	}

@@ -47,7 +47,7 @@ func (f *Form) readMultipart(body []byte, boundary string) error {
 			text, err = io.ReadAll(part)
 		}
 		if err != nil {
-			return &ParameterError{"body", "is cut off, or no multipart form with the boundary that Content-Type names"}
+			return &ParameterError{"body", "is cut off, or is not a multipart form with the boundary that Content-Type names"}
 		}
 		f.add(part.FormName(), string(text), true)
 	}
@@ -59,7 +59,7 @@ func (f *Form) readJSON(text []byte) error {
 	d.UseNumber() // an amount is never rounded
 	var fields map[string]any
 	if err := d.Decode(&fields); err != nil || fields == nil {
-		return &ParameterError{"body", "is no JSON object such as {\"click_id\": \"…\", \"payout\": 12.50}"}
+		return &ParameterError{"body", "is not a JSON object such as {\"click_id\": \"…\", \"payout\": 12.50}"}
 	}
 	f.addFields(fields)
 	return nil

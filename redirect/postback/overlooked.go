@@ -29,7 +29,7 @@ func (f *Form) overlooked() error {
 		case looksLikeMoney(p.name, p.text):
 			return &ParameterError{p.name, quote(p.text) + " looks like an amount, but there is no payout; name it payout, or send payout=0 as well if nothing is paid"}
 		case looksLikeOrder(p.name, p.text):
-			return &ParameterError{p.name, quote(p.text) + " looks like the number of an order, but there is no payout; name it txid, and send what is paid as payout, which may be 0"}
+			return &ParameterError{p.name, quote(p.text) + " looks like an order number, but there is no payout; name it txid, and send what is paid as payout, which may be 0"}
 		}
 	}
 	return nil

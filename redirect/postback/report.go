@@ -42,7 +42,7 @@ func (f *Form) Report() (r Report, err error) {
 		return r, err
 	}
 	if r.ClickID == "" {
-		return r, f.wrong(ClickID, "is missing; it is what {click_id} put into the target")
+		return r, f.wrong(ClickID, "is missing; send the value that {click_id} put into the target URL")
 	}
 	if r.TxID, err = f.filled(TxID, click.MaxTxID); err != nil {
 		return r, err
@@ -92,7 +92,7 @@ func (f *Form) text(name string, most int) (string, error) {
 	case err != nil:
 		return "", err
 	case len(s) > most:
-		return "", f.wrong(name, "has %d bytes; at most %d are taken", len(s), most)
+		return "", f.wrong(name, "has %d bytes; at most %d are allowed", len(s), most)
 	case strings.IndexFunc(s, unicode.IsControl) >= 0:
 		return "", f.wrong(name, "has a control character")
 	}
@@ -140,7 +140,7 @@ func (f *Form) money(back bool) (link.Payout, string, error) {
 		}
 	}
 	if paid.negative && !back && !paid.IsZero() {
-		return "", "", f.wrong(Payout, "is %s, which is negative; report what was taken back with status=rejected, or with the amount that is left", quote(text))
+		return "", "", f.wrong(Payout, "is %s, which is negative; report a refund with status=rejected, or with the amount that is left", quote(text))
 	}
 	currency, err := f.value(Currency)
 	if err != nil || currency == "" {

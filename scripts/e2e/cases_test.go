@@ -40,8 +40,8 @@ var fileCases = []fileCase{
 	{file: "same-slug-twice.csv", args: "--strict", status: 1, says: []string{":3: go/a: the link is on line 2 too", "nothing was changed"}, visits: []string{"x/go/a 404"}},
 	{file: "tags.csv", says: []string{"3 created"}, fields: []string{`"slug":"a"`, `"tags":["summer","partner"]`, `"slug":"b"`, `"tags":["summer","partner"]`, `"slug":"c"`, `"tags":["summer","partner"]`}},
 	{file: "prefix-export.csv", args: "--prefix go/", visits: []string{"x/go/a https://store.example/1"}},
-	{file: "cut-off.csv", args: "--mode replace", says: []string{":3: note: the last line has no end"}},
-	{file: "cut-off.map", args: "--mode replace", says: []string{":2: note: the last line has no end"}},
+	{file: "cut-off.csv", args: "--mode replace", says: []string{":3: note: the last line doesn't end in a newline"}},
+	{file: "cut-off.map", args: "--mode replace", says: []string{":2: note: the last line doesn't end in a newline"}},
 	{file: "excel-german.csv", args: "--strict", visits: []string{"x/sommer https://store.example/p"}, fields: []string{`"expires_at":"2026-12-31T23:59:59Z"`, `"note":"Größe XL, neu"`}},
 	{file: "excel-unicode-text.txt", args: "--strict", visits: []string{"x/sommer https://store.example/gr%C3%B6%C3%9Fe"}},
 	{file: "header-words.csv", args: "--strict", visits: []string{"x/summer https://store.example/p"}, fields: []string{`"max_clicks":100`}},
@@ -162,7 +162,7 @@ func TestCasesOverLinks(t *testing.T) {
 	for _, mode := range []string{"merge", "replace"} {
 		n.command("import", "--prefix", "go/", "--mode", mode, file("prefix-export.csv")).want(t, 0, "0 created, 0 updated, 1 unchanged, 0 deleted")
 	}
-	n.command("import", "--mode", "replace", file("cut-off.csv")).want(t, 0, "the last line has no end", "links that the file does not have are deleted: 3")
+	n.command("import", "--mode", "replace", file("cut-off.csv")).want(t, 0, "the last line doesn't end in a newline", "links that the file does not have are deleted: 3")
 	n.stop()
 }
 

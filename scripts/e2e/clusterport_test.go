@@ -241,7 +241,7 @@ func TestBadJoinTokens(t *testing.T) {
 		"cut short":          {good[:len(good)-4], "token"},
 		"changed":            {changed(good), "token"},
 		"used":               {used, "token"},
-		"of another cluster": {foreign.joinToken(1), "not of this cluster"},
+		"of another cluster": {foreign.joinToken(1), "not part of this cluster"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")

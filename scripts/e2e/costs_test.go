@@ -50,7 +50,7 @@ func TestCostsOfCampaigns(t *testing.T) {
 		t.Fatal(err)
 	}
 	others[1].command("import", "costs", file).want(t, 0, "2 booked")
-	others[0].command("import", "costs", file).want(t, 0, "0 booked, 0 changed, 2 known before")
+	others[0].command("import", "costs", file).want(t, 0, "0 booked, 0 changed, 2 already known")
 	eventually(t, time.Minute, "all clicks are counted", func() bool { _, clicks := nodes[0].spent("by=day"); return clicks == 6 })
 	for _, n := range nodes {
 		eventually(t, time.Minute, "the costs are everywhere", func() bool { rows, _ := n.spent("by=day"); return strings.HasSuffix(rows, "total 107.00") })

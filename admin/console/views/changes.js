@@ -37,7 +37,7 @@ function what(c, one) {
   if (!c.before) return [name, ` ${came(c)}`, c.after?.target && `, to ${c.after.target}`, part];
   if (!c.after) return [name, " deleted", part];
   const fields = differences(c.before, c.after).map((f) => h("div", {}, h("span", { class: "faint" }, f.replaceAll("_", " ")), ` ${text(c.before[f])} → ${text(c.after[f])}`));
-  return [name, fields.length > 0 ? fields : " written as it was", part];
+  return [name, fields.length > 0 ? fields : " saved without changes", part];
 }
 
 // came says how something came to be there. A link that was there before has kept its first day.

@@ -65,7 +65,7 @@ export async function reports(query, { who }) {
       cut && h("p", {}, h("a", { class: "button", href: at({ limit: 1000 }) }, "More rows")),
       profit.note && h("p", { class: "faint" }, profit.note),
       (v.gaps ?? []).map((gap) => h("p", { class: "warn" }, `Clicks between ${when(gap.from)} and ${when(gap.to)} were lost.`)),
-      v.since && h("p", { class: "faint" }, `Begins ${when(v.since)}: what is older is not known.`),
+      v.since && h("p", { class: "faint" }, `Begins ${when(v.since)}: there is no older data.`),
       v.missing_nodes.length > 0 && h("p", { class: "warn" }, `Without ${v.missing_nodes.join(", ")}, which did not answer.`)),
   ];
 }

@@ -227,7 +227,7 @@ func ParseSize(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n < 1 || n > math.MaxInt64/unit {
-		return 0, fmt.Errorf("%q is no size, want for example 100MiB, 1GiB or 4096", text)
+		return 0, fmt.Errorf("%q is not a size, want one such as 100MiB, 1GiB or 4096", text)
 	}
 	return n * unit, nil
 }

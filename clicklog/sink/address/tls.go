@@ -36,7 +36,7 @@ func (t *TLS) Readers(known map[string]func(string) error) {
 // Check completes t once all parameters are read.
 func (t *TLS) Check() error {
 	if (t.CertFile == "") != (t.KeyFile == "") {
-		return errors.New("a client certificate: want the file of it and the file of its key, or neither")
+		return errors.New("client certificate: want both a certificate file and a key file, or neither")
 	}
 	t.On = t.On || t.CAFile != "" || t.CertFile != ""
 	return nil
@@ -56,7 +56,7 @@ func (t *TLS) Config(host string) (*tls.Config, error) {
 		}
 		c.RootCAs = x509.NewCertPool()
 		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, answer.Fault(fmt.Errorf("read ca_file %s: no certificate in PEM in it", t.CAFile))
+			return nil, answer.Fault(fmt.Errorf("read ca_file %s: it contains no PEM certificate", t.CAFile))
 		}
 	}
 	if t.CertFile != "" {

@@ -69,9 +69,9 @@ func parse(a address.Address) (config, error) {
 	}
 	switch {
 	case (c.tls.On || c.tls.ServerName != "") && !secure:
-		return c, errors.New("a file or a name for TLS: want amqps instead of amqp")
+		return c, errors.New("TLS options are set: want amqps instead of amqp")
 	case c.exchange == "" && c.key == "":
-		return c, errors.New("want an exchange, or a key: without an exchange that is the name of a queue")
+		return c, errors.New("want an exchange, or a key: without an exchange, the key is the name of a queue")
 	case len(c.exchange) > maxName || len(c.key) > maxName || len(c.vhost) > maxName:
 		return c, fmt.Errorf("exchange, key and virtual host: want at most %d bytes each", maxName)
 	case a.Fragment != "":

@@ -108,7 +108,7 @@ func (l *link) watch(blockings <-chan rabbit.Blocking) {
 		l.mu.Lock()
 		l.blocked = ""
 		if b.Active {
-			l.blocked = "the broker takes no messages: " + b.Reason
+			l.blocked = "the broker isn't accepting messages: " + b.Reason
 		}
 		l.mu.Unlock()
 	}

@@ -183,7 +183,7 @@ func (s *Sink) prepare(f *os.File) error {
 		return fmt.Errorf("%s: %w, want a regular file", s.path, errForeign)
 	}
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return fmt.Errorf("lock %s, which somebody else is writing to: %w", s.path, err)
+		return fmt.Errorf("lock %s, which another writer is using: %w", s.path, err)
 	}
 	if s.mode != 0 && info.Mode().Perm() != s.mode {
 		if err := f.Chmod(s.mode); err != nil {

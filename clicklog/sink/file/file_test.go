@@ -91,16 +91,16 @@ func TestParameters(t *testing.T) {
 		{"file://user:secret@/clicks.ndjson", "want an absolute path"},
 		{"file:///", "is a directory"},
 		{"file:///var/log/", "is a directory"},
-		{"file:///x?rotate=0", `rotate: "0" is no size`},
-		{"file:///x?rotate=9999999999GiB", "is no size"},
-		{"file:///x?rotate=100MB", `rotate: "100MB" is no size`},
-		{"file:///x?keep=-1", `keep: "-1" is no number of files`},
+		{"file:///x?rotate=0", `rotate: "0" is not a size`},
+		{"file:///x?rotate=9999999999GiB", "is not a size"},
+		{"file:///x?rotate=100MB", `rotate: "100MB" is not a size`},
+		{"file:///x?keep=-1", `keep: "-1" is not a number of files`},
 		{"file:///x?keep=1&keep=2", "keep is given 2 times"},
 		{"file:///x?rotte=1", "rotte: unknown parameter, want rotate, keep or mode"},
 		{"file:///x?mode=0640", ""},
-		{"file:///x?mode=rw", `mode: "rw" is no permissions of a file`},
-		{"file:///x?mode=0440", `mode: "0440" is no permissions of a file`},
-		{"file:///x?mode=4755", `mode: "4755" is no permissions of a file`},
+		{"file:///x?mode=rw", `mode: "rw" is not a file mode`},
+		{"file:///x?mode=0440", `mode: "0440" is not a file mode`},
+		{"file:///x?mode=4755", `mode: "4755" is not a file mode`},
 		{"file:///x?%zz", "are not of the form"},
 	}
 	for _, tt := range tests {
@@ -282,7 +282,7 @@ func TestTwoSinksDoNotShareAFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "clicks.ndjson")
 	first, second := openFile(t, "file://"+path, nil), openFile(t, "file://"+path, nil)
 	must(t, first.Send(t.Context(), sinktest.Batch(1, 1)))
-	if err := second.Send(t.Context(), sinktest.Batch(1, 1)); err == nil || !strings.Contains(err.Error(), "somebody else") {
+	if err := second.Send(t.Context(), sinktest.Batch(1, 1)); err == nil || !strings.Contains(err.Error(), "another writer") {
 		t.Errorf("got %v, want a locked file", err)
 	}
 	must(t, first.Close())

@@ -97,7 +97,7 @@ func (s *Sink) parameters(query string) error {
 		case "keep":
 			s.keep, err = strconv.Atoi(list[0])
 			if err != nil || s.keep < 0 {
-				err = fmt.Errorf("%q is no number of files, want 0 (all) or more", list[0])
+				err = fmt.Errorf("%q is not a number of files, want 0 (all) or more", list[0])
 			}
 		case "mode":
 			s.mode, err = parseMode(list[0])
@@ -117,5 +117,5 @@ func parseMode(text string) (os.FileMode, error) {
 	if mode := os.FileMode(n); err == nil && mode&0o600 == 0o600 && mode&^0o666 == 0 {
 		return mode, nil
 	}
-	return 0, fmt.Errorf("%q is no permissions of a file, want 0600, 0640, 0644 or the like", text)
+	return 0, fmt.Errorf("%q is not a file mode, want one such as 0600, 0640 or 0644", text)
 }

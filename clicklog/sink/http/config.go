@@ -85,7 +85,7 @@ func (c *config) finish(u *url.URL, theirs, shown []string) error {
 	}
 	switch {
 	case c.tls.On && !strings.EqualFold(u.Scheme, "https"):
-		return errors.New("a file for TLS: want https instead of http")
+		return errors.New("a TLS file is set: want https instead of http")
 	case c.user != nil && c.bearerFile != "":
 		return errors.New("want either a user or bearer_file, not both")
 	}

@@ -21,7 +21,7 @@ func TestParameters(t *testing.T) {
 		{"https://h/in?ca_file=/ca&cert_file=/c&key_file=/k&tls=on", "https://h/in?ca_file=/ca&cert_file=/c&key_file=/k&tls=***", ""},
 		{"https://h/?ca_file=", "", "ca_file: empty"},
 		{"https://h/?ca_file=/a&ca_file=/b", "", "ca_file is given twice"},
-		{"https://h/?cert_file=/c", "", "a client certificate"},
+		{"https://h/?cert_file=/c", "", "client certificate: want both"},
 		{"http://h/?ca_file=/ca", "", "want https instead of http"},
 		{"http://h/?turnout.expect=202&expect=x", "http://h/?turnout.expect=202&expect=***", ""},
 		{"http://h/?turnout.expect=", "", "turnout.expect: empty, want a status"},

@@ -24,11 +24,11 @@ func (e *expectation) read(value string) error {
 	code, err := strconv.Atoi(value)
 	switch {
 	case value == "":
-		return errors.New("empty, want a status such as 202, or a text of the answer")
+		return errors.New("empty, want a status such as 202, or text that the response must contain")
 	case err != nil:
 		e.text = value
 	case code/100 != 2:
-		return fmt.Errorf("%q, want a status from 200 to 299, or a text of the answer", value)
+		return fmt.Errorf("%q, want a status from 200 to 299, or text that the response must contain", value)
 	default:
 		e.status = code
 	}
@@ -43,7 +43,7 @@ func (e *expectation) check(status int, body []byte) error {
 	case e.text != "" && !bytes.Contains(body, []byte(e.text)):
 		return fmt.Errorf("turnout.expect wants %q", e.text)
 	case e.text == "" && answer.IsWebPage(body):
-		return errors.New("a web page and not a collector's answer")
+		return errors.New("got a web page, not a collector's response")
 	}
 	return nil
 }

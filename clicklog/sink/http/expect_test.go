@@ -20,7 +20,7 @@ func TestWebPageIsNoSuccess(t *testing.T) {
 		body         string
 		want         string // of the fault; "": the batch is delivered
 	}{
-		{"a login page", "", 200, login, `answer 200 OK: "<html><title>Sign in</title>", a web page and not a collector's answer`},
+		{"a login page", "", 200, login, `answer 200 OK: "<html><title>Sign in</title>", got a web page, not a collector's response`},
 		{"one in capitals after blanks", "", 200, "\ufeff \r\n\t<!DOCTYPE HTML>\n<HTML>", "a web page"},
 		{"one in XHTML", "", 200, `<?xml version="1.0"?><!-- portal --><!DOCTYPE html PUBLIC "-//W3C//DTD XHTML 1.0//EN">`, "a web page"},
 		{"one with another success", "", 202, login, "a web page"},

@@ -33,7 +33,7 @@ func parse(a address.Address) (config, error) {
 	}
 	c.topic = strings.TrimPrefix(a.Path, "/")
 	if !topicName(c.topic) {
-		return c, fmt.Errorf("topic %q: want a path of one name, with letters, digits, '.', '_' and '-'", c.topic)
+		return c, fmt.Errorf("topic %q: want a single name in the path, made of letters, digits, '.', '_' and '-'", c.topic)
 	}
 	mechanism := false
 	known := map[string]func(string) error{

@@ -33,7 +33,7 @@ func parse(a address.Address) (config, error) {
 	}
 	c.subject = strings.TrimPrefix(a.Path, "/")
 	if !subjectName(c.subject) {
-		return c, fmt.Errorf("subject %q: want a path of names with dots between them, without wildcards", c.subject)
+		return c, fmt.Errorf("subject %q: want dot-separated names in the path, without wildcards", c.subject)
 	}
 	known := map[string]func(string) error{
 		"creds":   address.Text(&c.creds),

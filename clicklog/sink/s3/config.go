@@ -99,14 +99,14 @@ func (c *config) setEndpoint(text string) error {
 	}
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.User != nil || u.RawQuery != "" || u.Scheme != "http" && u.Scheme != "https" {
-		return errors.New("endpoint: want http://HOST:PORT or https://HOST, perhaps with a path, and nothing else")
+		return errors.New("endpoint: want http://HOST:PORT or https://HOST, optionally with a path, and nothing else")
 	}
 	if _, err := (address.Address{Hosts: []string{u.Host}}).Targets(443); err != nil {
 		return fmt.Errorf("endpoint: %w", err)
 	}
 	if u.Scheme == "http" {
 		if c.tls.CAFile != "" || c.tls.CertFile != "" {
-			return errors.New("a file for TLS: want an endpoint with https")
+			return errors.New("a TLS file is set: want an endpoint with https")
 		}
 		c.tls.On = false
 	}

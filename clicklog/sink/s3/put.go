@@ -94,7 +94,7 @@ func (c *client) store(ctx context.Context, name, kind string, content func() io
 	r.Header.Set("Content-Md5", base64.StdEncoding.EncodeToString(check.Sum(nil))) // which the store compares
 	head, _, err := c.do(r, hex.EncodeToString(whole.Sum(nil)))
 	if err == nil && head.Get("ETag") == "" {
-		return &refusal{status: http.StatusOK, message: "no ETag, which every S3 store answers with: is it another server, or another port of it?"}
+		return &refusal{status: http.StatusOK, message: "no ETag, which every S3 store returns: is this the wrong server or port?"}
 	}
 	return err
 }
@@ -127,7 +127,7 @@ func (c *client) do(r *http.Request, sum string) (http.Header, []byte, error) {
 	case said.StatusCode/100 != 2:
 		return nil, nil, refused(said, text)
 	case answer.IsWebPage(text):
-		return nil, nil, &refusal{status: said.StatusCode, message: "a web page, which no S3 store answers with: is it a login, a proxy, or another server?"}
+		return nil, nil, &refusal{status: said.StatusCode, message: "a web page, which no S3 store returns: is this a login page, a proxy, or the wrong server?"}
 	}
 	return said.Header, text, err
 }

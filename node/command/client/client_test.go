@@ -77,7 +77,7 @@ func TestUsageNamesTheValueOnce(t *testing.T) {
 		{"step", "foo", "step: want hour, day or total", `--step "foo": want hour, day or total`},
 		{"as_of", "", "as_of: is needed", "--as-of: is needed"},
 		{"node", "n9", `node: there is no node "n9", want n1`, `--node: there is no node "n9", want n1`},
-		{"skip", "true", "skip: is of no use with format csv", `--skip: is of no use with format csv`},
+		{"skip", "true", "skip: has no effect with format csv", `--skip: has no effect with format csv`},
 	} {
 		p := &Problem{Type: "urn:turnout:problem:bad-parameter", Detail: test.detail, Field: test.field, Value: test.value}
 		if got := AsUsage(p).Error(); got != test.want {

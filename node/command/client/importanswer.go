@@ -68,7 +68,7 @@ func (s SettingsChange) String() string {
 	}
 	text := fmt.Sprintf("settings of %s: %s", s.Domain, strings.Join(now, ", "))
 	if s.Unknown {
-		text += " (the outcome is unknown: look whether they say so before you repeat the command)"
+		text += " (the outcome is unknown: check the settings before you repeat the command)"
 	}
 	return text
 }

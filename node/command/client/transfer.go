@@ -120,7 +120,7 @@ func (e *BrokenError) Unwrap() error { return e.err }
 // whole body is there.
 func (e *BrokenError) Outcome(allOrNothing bool) string {
 	if allOrNothing && !e.whole {
-		return "the file was not sent to its end, so nothing was changed"
+		return "the file was not sent completely, so nothing was changed"
 	}
-	return "the outcome is unknown: the file may have been applied, in part or all of it; look before you repeat the command"
+	return "the outcome is unknown: the file may have been applied, in part or in full; check before you repeat the command"
 }

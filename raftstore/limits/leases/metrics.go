@@ -7,7 +7,7 @@ var (
 	descLeased    = desc("leased_clicks", "Clicks of limited links that this node could hand out now.")
 	descSuspended = desc("suspended", "1 while this node hands out no clicks of limited links because it cannot log them, else 0.")
 	descUsed      = desc("used_clicks_total", "Clicks of limited links that this node has handed out since it started.")
-	descRefused   = desc("refused_clicks_total", "Clicks of limited links for which this node had none left.")
+	descRefused   = desc("refused_clicks_total", "Visits to limited links for which this node had no clicks left.")
 	descGranted   = desc("granted_clicks_total", "Clicks that the cluster has leased to this node since it started.")
 	descReturned  = desc("returned_clicks_total", "Leased clicks that this node has returned since it started.")
 	descTold      = desc("statements_total", "Reports of used, returned and requested clicks that this node has tried to send.")

@@ -38,7 +38,7 @@ func (c *Condition) Canonicalize(host HostSpeller) error {
 		return nil
 	}
 	if c.Not.Not != nil {
-		return &Fault{"not.not", "is a not within a not; say it without either"}
+		return &Fault{"not.not", "is a double negation; remove both"}
 	}
 	not := *c.Not
 	if err := not.Canonicalize(host); err != nil {

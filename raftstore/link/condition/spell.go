@@ -72,7 +72,7 @@ func spellPrefix(s string) (string, error) {
 		return "", fmt.Errorf("%s is not a network; write an address or a network such as 203.0.113.0/24 or 2001:db8::/32", quote(s))
 	}
 	if m := p.Masked(); m != p {
-		return "", fmt.Errorf("%s has bits set behind its prefix; write %s for the network, or %s/%d for the address",
+		return "", fmt.Errorf("%s has host bits set; write %s for the network, or %s/%d for the address",
 			quote(s), m, p.Addr(), p.Addr().BitLen())
 	}
 	return p.String(), nil
@@ -129,9 +129,9 @@ func parseHours(s string) (from, to int, err error) {
 	to, okTo := parseMinute(b)
 	switch {
 	case !ok || !okFrom || !okTo || from == dayMinutes:
-		return 0, 0, fmt.Errorf(`%s are not hours; write the first minute and the one after the last, such as "09:00-17:00" or "22:00-06:00"`, quote(s))
+		return 0, 0, fmt.Errorf(`%s is not a range of hours; write the start and the end (exclusive), such as "09:00-17:00" or "22:00-06:00"`, quote(s))
 	case from == to:
-		return 0, 0, fmt.Errorf(`%s begin when they end; write "00:00-24:00" for all day, or leave them out`, quote(s))
+		return 0, 0, fmt.Errorf(`%s starts and ends at the same time; write "00:00-24:00" for all day, or leave it out`, quote(s))
 	}
 	return from, to, nil
 }

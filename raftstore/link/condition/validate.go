@@ -33,7 +33,7 @@ func (c *Condition) Validate(host HostSpeller) error {
 		return nil
 	}
 	if c.Not.Not != nil {
-		return &Fault{"not.not", "is a not within a not; say it without either"}
+		return &Fault{"not.not", "is a double negation; remove both"}
 	}
 	return within("not", c.Not.Validate(host))
 }

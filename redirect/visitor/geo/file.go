@@ -54,7 +54,7 @@ func (f *file) load() error {
 		return fmt.Errorf("read database %s: %w", f.name, err)
 	}
 	if !found {
-		return fmt.Errorf("read database %s: it is of type %q and knows no %s", f.name, db.meta.DatabaseType, f.what)
+		return fmt.Errorf("read database %s: it is of type %q and has no %s", f.name, db.meta.DatabaseType, f.what)
 	}
 	f.current.Store(db)
 	return nil
@@ -97,7 +97,7 @@ func (db *database) check(wanted func(*Place) bool) (found bool, err error) {
 	return found, nil
 }
 
-var errShared = errors.New("too many ways through its search tree")
+var errShared = errors.New("too many paths through its search tree")
 
 // locate adds to p what is known of a.
 func (db *database) locate(a netip.Addr, p *Place) error {

@@ -203,8 +203,8 @@ func TestOpenRefuses(t *testing.T) {
 		"a hole":           {geo.Options{Places: write(t, "e.mmdb", append(make([]byte, 512), good[512:]...))}, "e.mmdb"},
 		"damaged records":  {geo.Options{Places: write(t, "m.mmdb", spoil(good, "IDF"))}, "m.mmdb"},
 		"a loop":           {geo.Options{Networks: write(t, "l.mmdb", append(make([]byte, 3), networks(t)[3:]...))}, "invalid search tree"},
-		"no countries":     {geo.Options{Places: write(t, "f.mmdb", networks(t))}, "knows no countries"},
-		"no networks":      {geo.Options{Networks: write(t, "g.mmdb", good)}, "knows no autonomous systems"},
+		"no countries":     {geo.Options{Places: write(t, "f.mmdb", networks(t))}, "has no countries"},
+		"no networks":      {geo.Options{Networks: write(t, "g.mmdb", good)}, "has no autonomous systems"},
 		"one of two":       {geo.Options{Places: write(t, "h.mmdb", good), Networks: write(t, "i.mmdb", good)}, "i.mmdb"},
 		"both, named both": {geo.Options{Places: write(t, "j.mmdb", nil), Networks: write(t, "k.mmdb", nil)}, "k.mmdb"},
 	} {
