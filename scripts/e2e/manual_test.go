@@ -84,7 +84,8 @@ func (p manualPage) commands(t *testing.T, file string) string {
 			}
 			script.WriteString(body)
 		case "crontab":
-			script.WriteString(strings.SplitN(body, " ", 7)[6]) // after the time and the user
+			_, job, _ := strings.Cut(body, "\n")               // after MAILTO
+			script.WriteString(strings.SplitN(job, " ", 7)[6]) // after the time and the user
 		case "toml":
 			fmt.Fprintf(&script, "cat >page.toml <<'END'\n%sEND\nturnout config check --config page.toml\n", body)
 		case "yaml":
