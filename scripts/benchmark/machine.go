@@ -81,29 +81,18 @@ func cpuOf(pids ...int) (user, system time.Duration, err error) {
 	return user, system, nil
 }
 
-// machineCPU returns the CPU time that the whole machine has used, the load included.
-func machineCPU() (time.Duration, error) {
+// machineCPU returns the CPU time that the whole machine has used, the load included, and the time
+// that its host has stolen: in which a core had work, but the hypervisor ran another machine.
+func machineCPU() (used, stolen time.Duration, err error) {
 	b, err := os.ReadFile("/proc/stat")
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	line, _, _ := strings.Cut(string(b), "\n")
-	fields := strings.Fields(line)
-	if len(fields) < 8 {
-		return 0, fmt.Errorf("/proc/stat: %q", line)
+	var user, nice, system, idle, iowait, irq, softirq, steal time.Duration
+	if _, err := fmt.Sscanf(string(b), "cpu %d %d %d %d %d %d %d %d", &user, &nice, &system, &idle, &iowait, &irq, &softirq, &steal); err != nil {
+		return 0, 0, fmt.Errorf("/proc/stat: %w", err)
 	}
-	ticks := 0
-	for i, field := range fields[1:8] {
-		if i == 3 || i == 4 { // idle, and idle while a disk works
-			continue
-		}
-		n, err := strconv.Atoi(field)
-		if err != nil {
-			return 0, fmt.Errorf("/proc/stat: %w", err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * clockTick, nil
+	return (user + nice + system + irq + softirq) * clockTick, steal * clockTick, nil
 }
 
 // memory is what processes hold, in bytes.

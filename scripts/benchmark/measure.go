@@ -21,6 +21,7 @@ type measurement struct {
 	system   time.Duration
 	machine  time.Duration // of all processes, the load's included
 	beside   time.Duration // of a process that does not count
+	stolen   time.Duration // from all cores, by the host of a virtual machine
 	perSec   float64
 	latencies
 }
@@ -165,6 +166,7 @@ func measure(srv server, drive load) (measurement, error) {
 	after, err := cpuNow(srv)
 	m.user, m.system = after.user-before.user, after.system-before.system
 	m.machine, m.beside = after.machine-before.machine, after.beside-before.beside
+	m.stolen = after.stolen - before.stolen
 	return m, err
 }
 
@@ -183,7 +185,7 @@ func cpuNow(srv server) (m measurement, err error) {
 		}
 		m.beside = user + system
 	}
-	m.machine, err = machineCPU()
+	m.machine, m.stolen, err = machineCPU()
 	return m, err
 }
 

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -71,13 +72,40 @@ func (s *settings) printOpenLoop() error {
 	t := table{header: []string{"server", "p99 × nginx", "p99.9 × nginx", "p99 of the worst round"}}
 	base := results[slices.Index(servers, server(nginx))]
 	for _, r := range results {
-		p99, p999 := func(m measurement) float64 { return m.P99 }, func(m measurement) float64 { return m.P999 }
 		_, worst := spread(r.rounds, p99) // a median would hide what a node does only now and then
 		t.add(r.name, r.against(base, p99).String(), r.against(base, p999).String(), fmt.Sprintf("%.2f ms", worst))
 	}
 	t.print()
+	printCalmest(results, base, s.rounds)
 	return nil
 }
+
+// printCalmest compares the n rounds of each server in which the host stole the least. On a busy host,
+// the tail of the other rounds is the time in which no server could have run.
+func printCalmest(results []result, base result, n int) {
+	fmt.Printf("Medians of each server's %d rounds in which the machine's host stole the least CPU time:\n\n", n)
+	p50 := func(m measurement) float64 { return m.P50 }
+	stolen := func(m measurement) float64 { return m.stolen.Seconds() * 1000 }
+	t := table{header: []string{"server", "p50", "p99", "p99.9", "p99 × nginx", "p99.9 × nginx", "stolen", "stolen, of all rounds"}}
+	nginx := calmest(base.rounds, n)
+	for _, r := range results {
+		calm := calmest(r.rounds, n)
+		inMS := func(of func(measurement) float64) string { return fmt.Sprintf("%.2f ms", median(calm, of)) }
+		times := func(of func(measurement) float64) string {
+			return fmt.Sprintf("%.2f", median(calm, of)/median(nginx, of))
+		}
+		t.add(r.name, inMS(p50), inMS(p99), inMS(p999), times(p99), times(p999),
+			fmt.Sprintf("%.0f ms", median(calm, stolen)), fmt.Sprintf("%.0f ms", median(r.rounds, stolen)))
+	}
+	t.print()
+}
+
+func calmest(rounds []measurement, n int) []measurement {
+	return slices.SortedStableFunc(slices.Values(rounds), func(a, b measurement) int { return cmp.Compare(a.stolen, b.stolen) })[:n]
+}
+
+func p99(m measurement) float64  { return m.P99 }
+func p999(m measurement) float64 { return m.P999 }
 
 func printLatencies(results []result) {
 	t := table{header: []string{"server", "p50", "p99", "p99.9", "slowest", "longest pause between two answers", "CPU per redirect", "redirects/s", "errors"}}
@@ -89,8 +117,8 @@ func printLatencies(results []result) {
 		}
 		_, slowest := spread(r.rounds, func(m measurement) float64 { return m.Max })
 		_, pause := spread(r.rounds, func(m measurement) float64 { return m.Pause })
-		t.add(r.name, inMS(func(m measurement) float64 { return m.P50 }), inMS(func(m measurement) float64 { return m.P99 }),
-			inMS(func(m measurement) float64 { return m.P999 }), fmt.Sprintf("%.2f ms", slowest), fmt.Sprintf("%.2f ms", pause),
+		t.add(r.name, inMS(func(m measurement) float64 { return m.P50 }), inMS(p99),
+			inMS(p999), fmt.Sprintf("%.2f ms", slowest), fmt.Sprintf("%.2f ms", pause),
 			fmt.Sprintf("%.2f µs", median(r.rounds, measurement.cpu)), fmt.Sprintf("%.0f", median(r.rounds, func(m measurement) float64 { return m.perSec })), fmt.Sprint(errors))
 	}
 	t.print()
