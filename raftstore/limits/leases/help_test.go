@@ -28,7 +28,8 @@ type cluster struct {
 	delay time.Duration // of statements
 }
 
-// pass lets d pass, and the managers finish what is due at that very moment.
+// pass moves synctest's clock ahead by d, which takes no real time, and waits until the managers have done
+// all that is due by then.
 func pass(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
