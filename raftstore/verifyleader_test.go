@@ -14,16 +14,19 @@ import (
 // from inside.
 func TestOldAnswersProveNothing(t *testing.T) {
 	t.Parallel()
+	// Nobody stands for election unasked, so that a busy machine can't unseat a too early.
 	c := newCluster(t, func(conf *raft.Config) {
+		conf.HeartbeatTimeout, conf.ElectionTimeout = time.Hour, time.Hour
 		if conf.LocalID == "a" {
-			conf.HeartbeatTimeout, conf.ElectionTimeout, conf.LeaderLeaseTimeout = time.Hour, time.Hour, time.Hour
+			conf.LeaderLeaseTimeout = time.Hour
 		}
 	})
 	a, port := c.stores[0], c.ports[0]
-	eventually(t, "a leads", func() bool {
-		_ = c.stores[c.leader(-1)].Transfer(t.Context(), "a") // or again
-		return a.raft.State() == raft.Leader
+	stand := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	eventually(t, "a stands for election", func() bool {
+		return c.stores[1].transport.TimeoutNow("a", c.servers[0].Address, stand, new(raft.TimeoutNowResponse)) == nil
 	})
+	c.converge(c.put(-1, "old").Index)
 	port.Fence(errors.New("the others have no connections to it"))
 	port.Unfence()
 	if err := a.Linearize(t.Context()); err != nil {
@@ -32,6 +35,13 @@ func TestOldAnswersProveNothing(t *testing.T) {
 	others := []string{"b", "c"}
 	for _, id := range others {
 		c.mesh.cut(id, "a", true)
+	}
+	for _, s := range c.stores[1:] {
+		conf := s.raft.ReloadableConfig()
+		conf.HeartbeatTimeout, conf.ElectionTimeout = 300*time.Millisecond, 300*time.Millisecond
+		if err := s.raft.ReloadConfig(conf); err != nil {
+			t.Fatal(err)
+		}
 	}
 	written := c.put(0, "new") // a has asked its last question long ago then
 	for _, id := range others {
