@@ -249,4 +249,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a scheduled backup failed on {{ $labels.instance }}"
-          action: "The node tries again within five minutes. If that fails too, `turnout status` on this node says why."
+          action: "The node retries within five minutes. If that fails too, `turnout status` on this node says why."

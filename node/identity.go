@@ -28,7 +28,7 @@ func (n *Node) openIdentity() error {
 			n.logger.Info("this node is a member already: --join only says where to look for the others while it has no contact with a leader", "cluster", id.ClusterID())
 		}
 	case !errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("read who this node is: %w", err)
+		return fmt.Errorf("read this node's identity: %w", err)
 	case n.options.Join != "":
 		id, err = n.join()
 	default:

@@ -78,7 +78,7 @@ func New(o Options) *Scheduler {
 		}),
 		removalFailures: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "turnout_backup_removal_failures_total",
-			Help: "How often this node stored a scheduled backup and then failed to remove old ones. The next backup tries again.",
+			Help: "How often this node stored a scheduled backup and then failed to remove old ones. The next backup retries.",
 		}),
 	}
 	s.age = prometheus.NewGaugeFunc(prometheus.GaugeOpts{
@@ -149,7 +149,7 @@ func (s *Scheduler) Warning() string {
 	if failed == nil || !s.o.Leads() {
 		return ""
 	}
-	return fmt.Sprintf("scheduled backups to %s have failed since %s: %v: fix this, and the node tries again within %d minutes",
+	return fmt.Sprintf("scheduled backups to %s have failed since %s: %v: fix this, and the node retries within %d minutes",
 		s.o.To, failing.Format(time.DateTime), failed, retryAfter/time.Minute)
 }
 
@@ -222,7 +222,7 @@ func (s *Scheduler) prune(ctx context.Context, newest string) {
 	if err != nil {
 		s.removalFailures.Inc()
 		if !s.removalFailed {
-			s.o.Logger.Warn("can't remove old backups; each new backup tries again", "to", s.o.To, "error", err)
+			s.o.Logger.Warn("can't remove old backups; each new backup retries", "to", s.o.To, "error", err)
 		}
 	}
 	s.removalFailed = err != nil

@@ -161,7 +161,7 @@ func TestWarning(t *testing.T) {
 		after(0, false, false)
 		after(time.Hour, true, false)
 		since := began.Add(10 * time.Second).Format(time.DateTime)
-		if got := a.Warning(); !strings.Contains(got, "to "+dir+" have failed since "+since) || !strings.Contains(got, ": no space: fix this, and the node tries again within 5 minutes") {
+		if got := a.Warning(); !strings.Contains(got, "to "+dir+" have failed since "+since) || !strings.Contains(got, ": no space: fix this, and the node retries within 5 minutes") {
 			t.Errorf("a warns %q", got)
 		}
 		c.change(func() { c.leader = "b" })

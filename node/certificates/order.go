@@ -115,7 +115,7 @@ func (m *Manager) prove(ctx context.Context, client *acme.Client, host string, d
 	return err
 }
 
-var errNoChallenge = errors.New("the authority offers no way to prove who owns the domain that Turnout supports")
+var errNoChallenge = errors.New("the authority offers no challenge type that Turnout supports")
 
 // choose returns the challenge that was begun, or else picks one. After a failure it is another:
 // one of the ports may not lead here.

@@ -48,7 +48,7 @@ Run it as the node's user.`,
 func forceRecovery(d *datadir.Dir, in io.Reader, out io.Writer) error {
 	id, err := peer.Open(d.File("cluster"))
 	if err != nil {
-		return fmt.Errorf("read who this node is: %w", err)
+		return fmt.Errorf("read this node's identity: %w", err)
 	}
 	o := raftstore.RecoverOptions{Dir: d.File("store"), NodeID: id.NodeID()}
 	found, err := raftstore.Inspect(o)

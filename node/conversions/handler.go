@@ -201,7 +201,8 @@ func (h *Handler) authorize(p *redirect.Postback, rules *link.Conversions, now t
 // byToken returns what the token of a postback is bound to, or why it does not allow the postback.
 func (h *Handler) byToken(p *redirect.Postback, now time.Time) (*raftstore.PostbackBinding, error) {
 	if p.Token == "" {
-		return nil, maybeStale(forbidden("token", "there is no token, as token or in Authorization: Bearer, and %s is not one of the sources that need none", p.Client))
+		return nil, maybeStale(forbidden("token", "there is no token, and %s is not in allowed_sources: "+
+			"send one as the parameter token or in Authorization: Bearer", p.Client))
 	}
 	t, why := admin.FindToken(h.store, p.Token, now)
 	if p.TokenHash != [32]byte{} {

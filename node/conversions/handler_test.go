@@ -188,7 +188,7 @@ func TestPostbacksThatAreRefused(t *testing.T) {
 		parameter string
 		detail    string
 	}{
-		"no token":                    {nil, report(func(p *redirect.Postback) { p.Token = "" }), 403, "token", "203.0.113.9 is not one of the sources"},
+		"no token":                    {nil, report(func(p *redirect.Postback) { p.Token = "" }), 403, "token", "203.0.113.9 is not in allowed_sources"},
 		"a wrong secret":              {nil, report(func(p *redirect.Postback) { p.Token = "al_free_wrong" }), 403, "token", "is unknown"},
 		"no such token":               {nil, report(func(p *redirect.Postback) { p.Token = "al_none_secret" }), 403, "token", "is unknown"},
 		"no token at all":             {nil, report(func(p *redirect.Postback) { p.Token = "x" }), 403, "token", "is unknown"},

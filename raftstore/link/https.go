@@ -64,7 +64,7 @@ func CheckCertificateName(host string) error {
 	name := strings.TrimPrefix(host, "*.")
 	switch {
 	case host == AnyDomain:
-		return fieldErrorf("https", `there is no certificate for every host; say "auto" for each domain, such as go.example.com`)
+		return fieldErrorf("https", `the domain "*" can't have a certificate; set "auto" on each domain, such as go.example.com`)
 	case isIP(name):
 		return fieldErrorf("https", "%s is an address; certificates are ordered for names such as go.example.com", quote(host))
 	case strings.Contains(name, "_"):

@@ -16,7 +16,7 @@ var (
 	// or is this node itself. Nothing was sent to it.
 	ErrNotClusterPort = errors.New("not a cluster port")
 	// ErrUnreachable: nobody answers at the address to join through.
-	ErrUnreachable = errors.New("nobody answers there")
+	ErrUnreachable = errors.New("no response")
 	// ErrRefused: the other side took the connection and then refused this node;
 	// the text says why.
 	ErrRefused = errors.New("refused by the other node")

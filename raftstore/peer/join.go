@@ -197,9 +197,9 @@ func (j *joiner) ask(ctx context.Context) (*joinAnswer, error) {
 		if p := j.options.Patience; p > 0 && !j.reached.Load() && time.Since(began)+2*backoff > p {
 			return nil, fmt.Errorf("%w: %s: %w; want the cluster port of a running member", ErrUnreachable, j.options.Addr, err)
 		}
-		what := "the cluster cannot admit this node yet; trying again"
+		what := "the cluster cannot admit this node yet; retrying"
 		if !j.reached.Load() {
-			what = "nobody answers at the address to join; trying again"
+			what = "no response from the join address; retrying"
 		}
 		j.options.Logger.Log(ctx, level, what, "address", j.options.Addr, "error", err, "in", backoff)
 		level = slog.LevelInfo // one warning is enough

@@ -184,7 +184,7 @@ func TestJoinLosesPatience(t *testing.T) {
 	if ctx.Err() != nil {
 		t.Error("it took until the caller had enough")
 	}
-	if logs.count("nobody answers") == 0 || logs.count("connection refused") == 0 || logs.count("cannot admit") > 0 {
+	if logs.count("no response") == 0 || logs.count("connection refused") == 0 || logs.count("cannot admit") > 0 {
 		t.Error("the log does not say that nobody answers, or blames the cluster")
 	}
 	o.Addr = members
@@ -310,7 +310,7 @@ func TestJoinWaitsForLeader(t *testing.T) {
 	o := joinOptions(t, a, "b", token, silent(t))
 	o.Logger = newLogger(logs)
 	go func() { _, err := Join(t.Context(), o); done <- err }()
-	eventually(t, "it has tried", func() bool { return logs.count("trying again") > 0 })
+	eventually(t, "it has tried", func() bool { return logs.count("retrying") > 0 })
 	a.store.change(func() { a.store.leader = "a" })
 	if err := <-done; err != nil {
 		t.Error(err)
@@ -359,7 +359,7 @@ func TestJoinAtOtherPorts(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { _, err := Join(ctx, o); done <- err }()
-	eventually(t, "it has tried again", func() bool { return logs.count("trying again") >= 2 })
+	eventually(t, "it has tried again", func() bool { return logs.count("retrying") >= 2 })
 	cancel()
 	if err := <-done; !errors.Is(err, context.Canceled) || !errors.Is(err, syscall.ECONNREFUSED) || logs.count("level=WARN") != 1 {
 		t.Errorf("nobody listens: %v; log:\n%s", err, logs.text.String())

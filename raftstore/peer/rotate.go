@@ -43,7 +43,7 @@ func (n *Network) RotateCA(ctx context.Context) error {
 	for {
 		done, err := r.step(ctx)
 		if r.began && errors.Is(err, raftstore.ErrNoLeader) {
-			err = fmt.Errorf("%w: this node no longer leads, and the rotation is unfinished. Call it again", raftstore.ErrOutcomeUnknown)
+			err = fmt.Errorf("%w: this node is no longer the leader, and the rotation is unfinished; repeat the call", raftstore.ErrOutcomeUnknown)
 		}
 		if err != nil {
 			return fmt.Errorf("rotate CA: %w", err)

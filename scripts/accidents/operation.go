@@ -125,7 +125,7 @@ func closedPort(s *scene) error {
 	go func() { _ = b.start() }() // it waits for the other for ever
 	s.await(10*time.Second, func() bool { return b.log != nil && strings.Contains(b.log.String(), "connection refused") })
 	line := lineWith(b.log, "connection refused")
-	s.sees("operator", strings.Contains(line, "nobody answers"), "reads: %s", line)
+	s.sees("operator", strings.Contains(line, "no response"), "reads: %s", line)
 	return nil
 }
 
