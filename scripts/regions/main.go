@@ -151,7 +151,8 @@ func run(ctx context.Context, o options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := hurry(ctx, c, far, o.missed); err != nil {
+	hurried, err := hurry(ctx, c, far, o.missed)
+	if err != nil {
 		return err
 	}
 	if err := sleep(ctx, o.away-time.Since(began)); err != nil {
@@ -172,8 +173,8 @@ func run(ctx context.Context, o options) (err error) {
 	}
 	stop()
 	print(delays, took, during, rate)
-	fmt.Printf("\nAnother replica was cut off for %s, in which %d more changes were written than at that rate, and had everything %s later.\n",
-		cutFor.Round(time.Second), o.missed, back.Round(time.Millisecond))
+	fmt.Printf("\nAnother replica was cut off for %s, missed %d changes, and caught up in %s.\n",
+		cutFor.Round(time.Second), before+hurried, back.Round(time.Millisecond))
 	return nil
 }
 
@@ -186,25 +187,25 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// hurry changes links so many times, as fast as it goes, and waits until the slots have that.
-func hurry(ctx context.Context, c *cluster.Cluster, slots []*cluster.Slot, times int) error {
+// hurry makes at least that many changes as fast as it can, waits until the slots have them, and returns how many it made.
+func hurry(ctx context.Context, c *cluster.Cluster, slots []*cluster.Slot, times int) (int64, error) {
 	if times == 0 {
-		return nil
+		return 0, nil
 	}
 	written, stop := writeSteadily(ctx, c, fastest)
 	defer stop()
 	for written.Load() < int64(times) {
 		if err := sleep(ctx, editEvery); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	stop()
 	for _, s := range slots {
 		if _, err := c.CatchUp(ctx, s); err != nil {
-			return err
+			return 0, err
 		}
 	}
-	return nil
+	return written.Load(), nil
 }
 
 // writeSteadily changes links through the first voter until stop is called, and counts them.
