@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"image/png"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -241,7 +242,7 @@ func TestSalesOnAPhone(t *testing.T) {
 		t.Errorf("a refused sale takes %s lines", got)
 	}
 	p.do(chromedp.Click(".sales .cut"))
-	if got := p.run(lines); got < "3" {
-		t.Errorf("with all of the reason it takes %s lines", got)
+	if got, err := strconv.Atoi(p.run(lines)); err != nil || got < 3 {
+		t.Errorf("with all of the reason it takes %d lines (%v)", got, err)
 	}
 }
