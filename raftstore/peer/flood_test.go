@@ -1,9 +1,7 @@
 package peer
 
 import (
-	"context"
 	"crypto/tls"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"net"
@@ -37,12 +35,7 @@ func TestFlood(t *testing.T) {
 			t.Fatalf("a live connection: %v", err)
 		}
 	}
-	// A busy machine may still be working off the flood when the dial's time is up, and Raft dials
-	// again then. Being turned away is a failure the first time.
 	fresh, err := b.dialRaft(a, "a new one")
-	for tries := 1; tries < 4 && errors.Is(err, context.DeadlineExceeded); tries++ {
-		fresh, err = b.dialRaft(a, "a new one")
-	}
 	if err != nil {
 		t.Fatalf("a new connection beside %d others: %v", flood, err)
 	}
