@@ -104,7 +104,7 @@ func TestOverviewMarksBrokenTargets(t *testing.T) {
 	for _, token := range []string{n.token, n.createToken(`{"scopes":["links:read","reports:read"],"tags":["deals"]}`)} {
 		p := openPage(t)
 		p.signInAs(n, token)
-		p.waitText("1 link has a broken target: deal" + xssPayload)
+		p.waitText("1 link has a broken destination: deal" + xssPayload)
 		if got, want := strings.Contains(p.run("return document.body.innerText"), "Get started"), token == n.token; got != want {
 			t.Errorf("the checklist is shown: %t, want %t", got, want)
 		}

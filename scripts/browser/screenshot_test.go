@@ -37,7 +37,7 @@ func TestDemoScreenshots(t *testing.T) {
 	zone := p.useEveningZone() // Today's chart is then nearly full.
 	p.signInAs(n, n.createToken(`{"name":"Marketing","scopes":["admin"]}`))
 	p.waitText("summer/sandals", "instagram.com", "Compared with", "All systems normal")
-	p.waitGone("broken target")
+	p.waitGone("broken destination")
 	p.checkAccessibility("overview")
 	p.takePictures("console")
 

@@ -27,7 +27,7 @@ export function LimitsSection({ form }) {
       </div>
       ${values.expires_at && html`<${URLField} ...${field("expired_target")} hint=${otherwise} />`}
       ${isSet(values.max_clicks) && html`<${URLField} ...${field("over_target")} hint=${otherwise} />`}
-      <${URLField} ...${field("fallback")} hint="Visitors go here while their destination is broken. This needs “Check targets” in the settings." />
+      <${URLField} ...${field("fallback")} hint="Visitors go here while their destination is broken. This needs “Check destinations” in the settings." />
     <//>`;
 }
 

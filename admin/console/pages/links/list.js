@@ -81,7 +81,7 @@ function listColumns(links, report, user) {
 function NoLinks({ filters, ranked, user }) {
   if (Object.values(filters).some(Boolean) || ranked) {
     const clear = html`<${Button} onClick=${() => setParams({ text: "", tag: "", domain: "", broken: "", sort: "" })}>Show all links<//>`;
-    const hint = filters.broken && "Destinations are checked only while “Check targets” is on in the settings.";
+    const hint = filters.broken && "Destinations are checked only while “Check destinations” is on in the settings.";
     return html`<${Empty} title="No links match." action=${clear}>${hint}<//>`;
   }
   if (!user.can.writeLinks) return html`<${Empty} title="No links yet." />`;

@@ -20,7 +20,7 @@ function RewindDialog({ sink, close }) {
   return html`
     <${Dialog} title="Send records to ${sink.name} again" onClose=${close}>
       <${Form} form=${form} submit="Send again" onSubmit=${rewind} onCancel=${close}>
-        <p>Node ${sink.node} sends every record that it still has from this time on. The destination can recognize repeated records by their ID.</p>
+        <p>Node ${sink.node} sends every record that it still has from this time on. The receiving system can recognize repeated records by their ID.</p>
         <${TextField} name="time" label="From" type="datetime-local" required autofocus />
       <//>
     <//>`;

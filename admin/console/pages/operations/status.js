@@ -44,9 +44,9 @@ function BrokenTargets({ targets }) {
   const all = result.data?.next_cursor && html`<${Button} href=${href("links", { broken: true })}>Show all<//>`;
   const empty = html`<p class="empty muted">No link uses a broken destination any more.</p>`;
   return html`
-    <${Card} flush title="Broken targets" actions=${all}>
+    <${Card} flush title="Broken destinations" actions=${all}>
       <${Loaded} result=${result}>${({ links }) => html`
-        <${Table} label="Broken targets" columns=${columns} rows=${links.flatMap((link) => link.broken.map((broken) => ({ ...broken, link })))} empty=${empty} />`}
+        <${Table} label="Broken destinations" columns=${columns} rows=${links.flatMap((link) => link.broken.map((broken) => ({ ...broken, link })))} empty=${empty} />`}
       <//>
     <//>`;
 }

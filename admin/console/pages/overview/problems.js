@@ -20,8 +20,8 @@ function BrokenTargets({ targets, user }) {
   if (links.length === 0 && !targets?.length) return null;
   const action = html`<${Button} href=${user.can.readLinks ? href("links", { broken: 1 }) : href("status")}>Review<//>`;
   const title = links.length > 0
-    ? `${plural(total, "link has", "links have")} a broken target:`
-    : `${plural(targets.length, "target is", "targets are")} broken.`;
+    ? `${plural(total, "link has", "links have")} a broken destination:`
+    : `${plural(targets.length, "destination is", "destinations are")} broken.`;
   const names = links.map((link, i) => html`${i > 0 && ", "}<a href=${linkHref(link)}>${linkName(link)}</a>`);
   return html`<${Notice} tone="warning" action=${action}><strong>${title}</strong> ${names}${total > links.length && " and more"}<//>`;
 }

@@ -73,7 +73,7 @@ export const clusterFields = {
   allowed_target_hosts: { label: "Allowed domains", kind: list, rows: 2, placeholder: "example.com, *.example.com", hint: "Leave this empty to allow any domain." },
   allowed_schemes: { label: "Allowed schemes", kind: list, hint: "Add mailto, tel or an app's scheme to link to them. http and https are always allowed." },
   check_targets: {
-    label: "Check targets",
+    label: "Check destinations",
     kind: choice([[null, "Never"], ["1h", "Every hour"], ["6h", "Every 6 hours"], ["24h", "Every day"], ["168h", "Every week"]],
       (value) => `Every ${duration.describe(value)}`),
     hint: "A shop or network that doesn't filter bots may count a check as a click.",

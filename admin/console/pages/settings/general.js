@@ -17,7 +17,7 @@ export function GeneralSettings() {
       <${Settings} paths=${["history_days"]} />
     <//>
     <${SettingsCard} title="Private networks"
-      description="To check targets, notify partners and post alerts, Turnout contacts only public addresses and the networks that you list here.">
+      description="To check destinations, notify partners and post alerts, Turnout contacts only public addresses and the networks that you list here.">
       <${Setting} path="private_networks" />
     <//>`;
 }
@@ -29,7 +29,7 @@ export function LinkSettings() {
       <${Setting} path="default_target" />
       <${Settings} paths=${["default_status", "prefetch", "case", "slug_from"]} />
     <//>
-    <${SettingsCard} title="Broken targets" description="Turnout can check that destinations still work. While one is broken, visitors get the link's fallback URL.">
+    <${SettingsCard} title="Broken destinations" description="Turnout can check that destinations still work. While one is broken, visitors get the link's fallback URL.">
       <${Settings} paths=${["check_targets"]} />
     <//>
     <${SettingsCard} title="Allowed destinations" description="Limits where new and edited links may lead. Existing links keep working.">
