@@ -50,6 +50,7 @@ func BenchmarkLedger(b *testing.B) {
 			}
 		})
 	}
+	s.pack(b, blockPositions)
 	b.Run("totals", func(b *testing.B) {
 		for b.Loop() {
 			if _, err := s.SumConversions(b.Context(), Filter{}); err != nil {
@@ -57,7 +58,6 @@ func BenchmarkLedger(b *testing.B) {
 			}
 		}
 	})
-	s.pack(b, blockPositions)
 	b.Run("month by sub1", func(b *testing.B) {
 		for b.Loop() {
 			s.rows(b, PostingQuery{Since: epoch, Until: epoch.Add(month), Dimensions: []string{"sub1"}})

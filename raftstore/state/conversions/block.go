@@ -13,8 +13,8 @@ import (
 )
 
 // BlockBucket is the name of the bucket in links.db that holds blocks. A block is a compact copy of all
-// postings in a range of positions, from which reports are summed many times faster than from the
-// entries. Its key is the end of the range, which is exclusive, followed by the start.
+// postings in a range of positions, from which reports and totals are summed many times faster than from
+// the entries. Its key is the end of the range, which is exclusive, followed by the start.
 //
 // Blocks are derived data, and are not in backups. They have these invariants:
 //
@@ -70,7 +70,7 @@ func (l ledgerView) buildBlock(dst []byte, s span, columns []string) (_ []byte, 
 		}
 		for i := range postings {
 			if postings[i].at == p.micros() {
-				b.add(&e.head, &postings[i])
+				b.add(&e, &postings[i])
 			}
 		}
 	}
@@ -103,7 +103,7 @@ func (l *ledgerTx) dropStaleBlocks(id EntryID, body []byte) (err error) {
 	if err != nil {
 		return err
 	}
-	if old.sameColumns(&e.head) {
+	if old.sameColumns(&e) {
 		for len(before) > 0 && len(after) > 0 && before[0] == after[0] {
 			before, after = before[1:], after[1:]
 		}
@@ -119,10 +119,10 @@ func (l *ledgerTx) dropStaleBlocks(id EntryID, body []byte) (err error) {
 	return nil
 }
 
-// sameColumns reports whether h and o have the same values in all columns of a block.
-func (h *head) sameColumns(o *head) bool {
-	return h.clickFlags() == o.clickFlags() && h.link == o.link &&
-		bytes.Equal(h.partner, o.partner) && bytes.Equal(h.tags, o.tags) && bytes.Equal(h.dimensions, o.dimensions)
+// sameColumns reports whether two states of an entry have the same values in all columns of a block.
+func (e *packedEntry) sameColumns(o *packedEntry) bool {
+	return e.clickFlags() == o.clickFlags() && e.link == o.link && bytes.Equal(e.storeName(), o.storeName()) &&
+		bytes.Equal(e.partner, o.partner) && bytes.Equal(e.tags, o.tags) && bytes.Equal(e.dimensions, o.dimensions)
 }
 
 // dropAllBlocks deletes every block.

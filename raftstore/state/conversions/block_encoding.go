@@ -23,15 +23,19 @@ import (
 
 // Names of the columns, other than those of the click's dimensions and [PartnerDimension].
 const (
-	columnSlot  = ".slot" // number of the quarter hour since the Unix epoch, as a uvarint
-	columnKind  = ".kind" // postingKind
-	columnClick = ".click"
-	columnLink  = ".link"
-	columnTags  = ".tags"
+	columnSlot      = ".slot"       // number of the quarter hour since the Unix epoch, as a uvarint
+	columnEntrySlot = ".entry-slot" // like columnSlot, for the time of the posting's entry
+	columnKind      = ".kind"       // postingKind
+	columnClick     = ".click"
+	columnLink      = ".link"
+	columnTags      = ".tags"
+	columnStore     = ".store"
 )
 
 // slotLength is the precision of the times in a block. All time zones are offset by a multiple of it.
 const slotLength = 15 * time.Minute
+
+func slotOf(micros int64) uint64 { return uint64(micros / slotLength.Microseconds()) }
 
 // A block is closed when it has reached one of these sizes. They affect how commands are applied, so
 // they must never change.
@@ -48,7 +52,7 @@ type blockBuilder struct {
 	valueBytes int
 	buf        []byte
 
-	slot, kind, click, link, tags, partner *columnBuilder // nil if the column is not wanted
+	slot, entrySlot, kind, click, link, tags, partner, store *columnBuilder // nil if the column is not wanted
 }
 
 type columnBuilder struct {
@@ -64,8 +68,8 @@ func newBlockBuilder(names []string) *blockBuilder {
 	for _, name := range names {
 		b.columns[name] = new(columnBuilder)
 	}
-	b.slot, b.kind, b.click = b.column(columnSlot), b.column(columnKind), b.column(columnClick)
-	b.link, b.tags, b.partner = b.column(columnLink), b.column(columnTags), b.column(PartnerDimension)
+	b.slot, b.entrySlot, b.kind, b.click = b.column(columnSlot), b.column(columnEntrySlot), b.column(columnKind), b.column(columnClick)
+	b.link, b.tags, b.partner, b.store = b.column(columnLink), b.column(columnTags), b.column(PartnerDimension), b.column(columnStore)
 	return b
 }
 
@@ -82,16 +86,20 @@ func (b *blockBuilder) full() bool {
 	return len(b.units) >= maxBlockRows || b.valueBytes >= maxBlockValueBytes
 }
 
-// add adds a row for a posting of the entry that begins with h.
-func (b *blockBuilder) add(h *head, p *posting) {
-	b.setNumber(b.slot, uint64(p.at/slotLength.Microseconds()))
-	b.setNumber(b.click, h.clickFlags())
-	b.setNumber(b.link, h.link)
+// add adds a row for a posting of e.
+func (b *blockBuilder) add(e *packedEntry, p *posting) {
+	b.setNumber(b.slot, slotOf(p.at))
+	b.setNumber(b.entrySlot, slotOf(e.id.micros()))
+	b.setNumber(b.click, e.clickFlags())
+	b.setNumber(b.link, e.link)
 	b.buf = p.kind.append(b.buf[:0])
 	b.set(b.kind, b.buf)
-	b.set(b.tags, h.tags)
-	b.set(b.partner, h.partner)
-	for name, value := range h.eachDimension {
+	b.set(b.tags, e.tags)
+	b.set(b.partner, e.partner)
+	if b.store != nil {
+		b.set(b.store, e.storeName())
+	}
+	for name, value := range e.eachDimension {
 		b.set(b.column(name), value)
 	}
 	b.units = append(b.units, p.units)
@@ -199,10 +207,38 @@ func readNumbers(d *record.Decoder, dst []uint64) (smallest, largest uint64) {
 	return smallest, largest
 }
 
+// hasColumn reports whether the encoded block has the named column.
+func hasColumn(body []byte, name string) bool {
+	d := record.Decode(body)
+	rows := min(d.Uvarint("number of rows"), 2*maxBlockRows)
+	d.Uvarint("smallest number")
+	d.Take(int(rows*min(d.Uvarint("width"), 8)), "numbers")
+	for len(d.Rest()) > 0 {
+		if string(d.Bytes("name")) == name {
+			return true
+		}
+		d.Bytes("column")
+	}
+	return false
+}
+
 // A block holds some decoded columns of an encoded block, and aliases its values.
 type block struct {
 	units   []uint64
 	columns map[string]*column // the columns to decode
+	kind    *column
+	kinds   []postingKind // the decoded values of kind
+}
+
+func newBlock() *block {
+	b := &block{columns: map[string]*column{}}
+	b.kind = b.column(columnKind)
+	return b
+}
+
+// posting returns the kind and amount of a row.
+func (b *block) posting(row int) posting {
+	return posting{kind: b.kinds[b.kind.rows[row]], units: b.units[row]}
 }
 
 type column struct {
@@ -213,11 +249,14 @@ type column struct {
 
 func (c *column) value(row int) []byte { return c.values[c.rows[row]] }
 
+// decodeNumber decodes a value that [blockBuilder.setNumber] wrote.
+func decodeNumber(value []byte) uint64 {
+	n, _ := binary.Uvarint(value)
+	return n
+}
+
 // column adds the named column to the columns that decode reads, and returns it.
 func (b *block) column(name string) *column {
-	if b.columns == nil {
-		b.columns = map[string]*column{}
-	}
 	if b.columns[name] == nil {
 		b.columns[name] = new(column)
 	}
@@ -250,8 +289,13 @@ func (b *block) decode(body []byte) error {
 			d.Fail("column")
 		}
 	}
-	if d.Err() != nil {
-		return fmt.Errorf("decode a block of postings: %w", d.Err())
+	err := d.Err()
+	b.kinds = zeroed(b.kinds, len(b.kind.values))
+	for i := 1; i < len(b.kinds) && err == nil; i++ {
+		err = b.kinds[i].decode(b.kind.values[i])
+	}
+	if err != nil {
+		return fmt.Errorf("decode a block of postings: %w", err)
 	}
 	return nil
 }

@@ -4,11 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
-
-	"go.etcd.io/bbolt"
 
 	"turnout/raftstore/state/record"
 )
@@ -68,41 +64,10 @@ type Selector func(dst []*Totals, g *Group) []*Totals
 // any transaction, so it may use the store.
 func (s *Conversions) SumPostings(ctx context.Context, q PostingQuery, selector Selector) error {
 	sum := newPostingSum(q, selector)
-	columns := slices.Collect(maps.Keys(sum.block.columns))
-	var body []byte
-	// Each block has its own transaction, because long transactions keep bbolt from reusing pages.
-	for rest := (span{firstPosition(q.Since), firstPosition(q.Until)}); rest.from.before(rest.to); {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		if err := s.log.View(func(tx *bbolt.Tx) (err error) {
-			body, rest.from, err = viewLedger(tx).readBlock(body[:0], rest, columns)
-			return err
-		}); err != nil {
-			return err
-		}
-		if err := sum.addBlock(body); err != nil {
-			return err
-		}
+	if err := s.eachBlock(ctx, span{firstPosition(q.Since), firstPosition(q.Until)}, sum.block, sum.addBlock); err != nil {
+		return err
 	}
 	return s.scanRecords(ctx, IndexBucket, timeKey(keyCarryover, q.Since), timeKey(keyCarryover, q.Until), sum.addCarryover)
-}
-
-// readBlock appends a block with the first postings in s to dst, and also returns the end of its range.
-// It builds the block from the entries, with only the named columns, if no stored block fits.
-func (l ledgerView) readBlock(dst []byte, s span, columns []string) (_ []byte, end position, err error) {
-	stored, value := l.blockAfter(s.from)
-	switch {
-	case value == nil:
-	case stored.from == s.from && !s.to.before(stored.to):
-		body, err := record.Unseal(stored.key(), value)
-		return append(dst, body...), stored.to, err
-	case s.from.before(stored.from) && stored.from.before(s.to):
-		s.to = stored.from
-	case stored.to.before(s.to):
-		s.to = stored.to
-	}
-	return l.buildBlock(dst, s, columns)
 }
 
 // A postingSum holds the state of a call to [Conversions.SumPostings].
@@ -111,23 +76,27 @@ type postingSum struct {
 	selector Selector
 	group    Group
 
-	block block
+	block *block
 	// These are columns of block. A column is nil if the query doesn't need it.
-	kind, click, slot, link, tags, partner *column
-	dimensions                             []*column
+	click, slot, link, tags, partner *column
+	dimensions                       []*column
 
 	// The remaining fields describe the current block.
-	kinds  []postingKind // by index in the kind column
-	steps  []int64       // by index in the slot column
-	groups rowGroups
-	// totals[ends[g]:ends[g+1]] holds the selector's result for group number g.
-	totals []*Totals
-	ends   []int
+	steps      []int64 // by index in the slot column
+	groups     rowGroups
+	totals     []*Totals   // the selector's results
+	selections []selection // by group number
+}
+
+// A selection is the range of postingSum.totals that the selector returned for a group.
+type selection struct {
+	start, end int
+	known      bool // whether the selector has been called
 }
 
 func newPostingSum(q PostingQuery, selector Selector) *postingSum {
-	s := &postingSum{PostingQuery: q, selector: selector}
-	s.kind, s.click = s.block.column(columnKind), s.block.column(columnClick)
+	s := &postingSum{PostingQuery: q, selector: selector, block: newBlock()}
+	s.click = s.block.column(columnClick)
 	if q.Step != nil {
 		s.slot = s.block.column(columnSlot)
 	}
@@ -141,16 +110,7 @@ func newPostingSum(q PostingQuery, selector Selector) *postingSum {
 	return s
 }
 
-func (s *postingSum) addBlock(body []byte) error {
-	if err := s.block.decode(body); err != nil {
-		return err
-	}
-	s.kinds = zeroed(s.kinds, len(s.kind.values))
-	for i := 1; i < len(s.kinds); i++ {
-		if err := s.kinds[i].decode(s.kind.values[i]); err != nil {
-			return fmt.Errorf("decode a block of postings: %w", err)
-		}
-	}
+func (s *postingSum) addBlock() {
 	if s.slot != nil {
 		s.mergeSlots()
 	}
@@ -160,18 +120,21 @@ func (s *postingSum) addBlock(body []byte) error {
 			s.groups.split(c)
 		}
 	}
-	s.totals, s.ends = s.totals[:0], append(s.ends[:0], 0)
+	s.totals, s.selections = s.totals[:0], zeroed(s.selections, s.groups.count)
 	for row, g := range s.groups.ofRow {
-		if int(g) == len(s.ends)-1 {
-			s.totals = s.selector(s.totals, s.groupOf(row))
-			s.ends = append(s.ends, len(s.totals))
+		p, selected := s.block.posting(row), &s.selections[g]
+		if !p.kind.inReports() {
+			continue
 		}
-		p := posting{kind: s.kinds[s.kind.rows[row]], units: s.block.units[row]}
-		for _, t := range s.totals[s.ends[g]:s.ends[g+1]] {
+		if !selected.known {
+			start := len(s.totals)
+			s.totals = s.selector(s.totals, s.groupOf(row))
+			*selected = selection{start, len(s.totals), true}
+		}
+		for _, t := range s.totals[selected.start:selected.end] {
 			t.add(&p)
 		}
 	}
-	return nil
 }
 
 // mergeSlots computes s.steps, and gives the consecutive quarter hours of a step the same index.
@@ -179,8 +142,7 @@ func (s *postingSum) mergeSlots() {
 	s.steps = zeroed(s.steps, len(s.slot.values))
 	merged := make([]uint64, len(s.steps))
 	for i := 1; i < len(s.steps); i++ {
-		slot, _ := binary.Uvarint(s.slot.values[i])
-		s.steps[i], merged[i] = s.stepOf(int64(slot)), uint64(i)
+		s.steps[i], merged[i] = s.stepOf(int64(decodeNumber(s.slot.values[i]))), uint64(i)
 		if i > 1 && s.steps[i] == s.steps[i-1] {
 			merged[i] = merged[i-1]
 		}
@@ -197,11 +159,11 @@ func (s *postingSum) stepOf(slot int64) int64 {
 // groupOf returns the group of a row of the current block.
 func (s *postingSum) groupOf(row int) *Group {
 	g := &s.group
-	if g.flags, _ = binary.Uvarint(s.click.value(row)); s.slot != nil {
+	if g.flags = decodeNumber(s.click.value(row)); s.slot != nil {
 		g.Step = s.steps[s.slot.rows[row]]
 	}
 	if s.ByLink {
-		g.link, _ = binary.Uvarint(s.link.value(row))
+		g.link = decodeNumber(s.link.value(row))
 		g.tags, g.partner = s.tags.value(row), s.partner.value(row)
 	}
 	for i, c := range s.dimensions {

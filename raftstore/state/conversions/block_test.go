@@ -189,6 +189,9 @@ func TestSumsStayExactWhilePackedEntriesChange(t *testing.T) {
 				Dimensions: []Dimension{{"country", "DE"}, {"sub1", fmt.Sprint(rng.IntN(3))}, {"sub17", "x"}}[:rng.IntN(4)],
 			}})
 		},
+		func(c Conversion) {
+			s.bookOrder(OrderReport{Conversion: vary(c), Order: Order{Store: "north", Coupon: "ACME"}, CouponPartner: "acme"})
+		},
 		func(c Conversion) { s.erase(c.ClickID) },
 		func(c Conversion) {
 			s.apply(epoch, Review{ID: s.entryOf(t, c).ID, Decision: Decision(1 + rng.IntN(2))})
@@ -219,6 +222,9 @@ func TestSumsStayExactWhilePackedEntriesChange(t *testing.T) {
 			if diff := cmp.Diff(expectedRows(q, entries), s.rows(t, q)); diff != "" {
 				t.Fatalf("round %d, from %v to %v (-want +got):\n%s", round, q.Since, q.Until, diff)
 			}
+		}
+		for range 10 {
+			s.wantSumOfList(t, randomFilter(rng))
 		}
 	}
 }

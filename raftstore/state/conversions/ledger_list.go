@@ -9,7 +9,6 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"turnout/raftstore/state/record"
 	"turnout/raftstore/state/replicated"
 )
 
@@ -71,6 +70,10 @@ func (q *search) selectsLink(number uint64) bool {
 	return selected
 }
 
+func (q *search) selectsPartner(name []byte) bool {
+	return (q.Partner == "" || string(name) == q.Partner) && (!q.NoPartner || len(name) == 0)
+}
+
 // mayMatch reports whether z can contain a matching entry, judging by everything but the links.
 func (q *search) mayMatch(z *zone) bool {
 	return (q.Status == 0 || z.states[q.Status] > 0) && (!q.NoPartner || z.unassigned > 0) &&
@@ -98,8 +101,7 @@ func (q *search) resolveLinks(z *zone) (found bool) {
 func (q *search) matches(p *packedEntry) bool {
 	switch {
 	case p.state() == 0, q.Status != 0 && p.state() != q.Status,
-		q.Partner != "" && string(p.partner) != q.Partner, q.NoPartner && len(p.partner) > 0,
-		!q.selectsLink(p.link), !q.Viewer.sees(&p.head),
+		!q.selectsPartner(p.partner), !q.selectsLink(p.link), !q.Viewer.sees(&p.head),
 		q.Store != "" && string(p.storeName()) != q.Store, q.InReview && !p.inReview(),
 		q.Links != nil && !q.Viewer.SeesClick(p.flags&flagByCoupon != 0):
 		return false
@@ -145,27 +147,6 @@ func (s *Conversions) ListConversions(ctx context.Context, f Filter, cursor stri
 		return list, "", nil
 	}
 	return list[:limit], list[limit-1].ID.String(), nil
-}
-
-// SumConversions returns the totals of the current versions of the entries that match f. Unlike
-// [Conversions.SumPostings], it counts a refund in the period of its sale.
-func (s *Conversions) SumConversions(ctx context.Context, f Filter) (*Totals, error) {
-	var totals Totals
-	var postings []posting
-	err := s.search(ctx, newSearch(f), func(p *packedEntry) (bool, error) {
-		var current packedVersion
-		for d := record.Decode(p.versions); len(d.Rest()) > 0; {
-			if current.read(&d); d.Err() != nil {
-				return false, p.wrap(d.Err())
-			}
-		}
-		postings = current.appendPostings(postings[:0], 0, false, false)
-		for i := range postings {
-			totals.add(&postings[i])
-		}
-		return true, nil
-	})
-	return &totals, err
 }
 
 // An entryFunc receives the matches of a search, and reports whether it should continue. The entry is

@@ -74,6 +74,7 @@ func TestMigrationCountsEachVersionOnce(t *testing.T) {
 
 	s.checkRecords(t)
 	s.wantTotals(t, "1/4/0 [111135 USD] pending [1000 USD]")
+	s.wantSumOfList(t, Filter{})
 	if got, want := s.totals(t, epoch.Add(5*time.Hour), epoch.Add(7*time.Hour)), "-2/2/0 [22 USD] pending [-110 USD]"; got != want {
 		t.Errorf("the approvals add up to %s, want %s", got, want)
 	}
@@ -87,6 +88,7 @@ func TestMigrationCountsEachVersionOnce(t *testing.T) {
 		s.book(t, version(ledgerSale(n, []uint64{1: 1, 2, 2, 3, 2}[n]), Rejected, "0", 9))
 	}
 	s.wantTotals(t, "0/0/5 [] pending []")
+	s.wantSumOfList(t, Filter{})
 }
 
 func TestRestoredConversionsEnterTheLedger(t *testing.T) {

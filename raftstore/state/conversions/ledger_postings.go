@@ -27,15 +27,24 @@ type postingKind struct {
 	currency [3]byte
 }
 
-// A measure specifies which totals a posting changes.
+// A measure specifies which totals a posting changes. Without a flag, it changes the counts, the revenue
+// and the pending revenue.
 type measure uint8
 
-// The values of measure are stored on disk, and must not change.
+// The flags of a measure are stored on disk, and must not change.
 const (
-	measurePayout  measure = iota // the counts, the revenue and the pending revenue
-	measurePending                // only the pending revenue, because a Carryover already has the counts and revenue
+	// measureCarried means that a [Carryover] includes the change. Reports take only the pending revenue from
+	// such a posting, because a Carryover has none.
+	measureCarried measure = 1 << iota
+	// measureCommission means that the amount is a commission, which changes no other total.
 	measureCommission
+	measureEnd
 )
+
+// inReports reports whether postings of kind k change any number in a report.
+func (k *postingKind) inReports() bool {
+	return k.measure&measureCarried == 0 || k.measure == measureCarried && k.status == Lead
+}
 
 func (k *postingKind) append(dst []byte) []byte {
 	dst = record.AppendBool(append(dst, byte(k.status)), k.subtract)
@@ -46,7 +55,7 @@ func (k *postingKind) decode(b []byte) error {
 	d := record.Decode(b)
 	k.status, k.subtract, k.measure = Status(d.Uvarint("status")), d.Bool("sign"), measure(d.Uvarint("measure"))
 	k.scale = uint8(d.Uvarint("scale"))
-	if copy(k.currency[:], d.Take(len(k.currency), "currency")); !k.status.valid() || k.measure > measureCommission {
+	if copy(k.currency[:], d.Take(len(k.currency), "currency")); !k.status.valid() || k.measure >= measureEnd {
 		d.Fail("kind of posting")
 	}
 	return d.Done()
@@ -64,25 +73,24 @@ func (e *packedEntry) appendPostings(dst []posting) ([]posting, error) {
 			v = packedVersion{}
 			continue
 		}
-		at, carried := e.id.micros()+int64(v.offset), e.flags&flagCarried != 0 && v.flags&flagEstimated != 0
-		dst = previous.appendPostings(v.appendPostings(dst, at, false, carried), at, true, carried)
+		at, m := e.id.micros()+int64(v.offset), measure(0)
+		if e.flags&flagCarried != 0 && v.flags&flagEstimated != 0 {
+			m = measureCarried
+		}
+		dst = previous.appendPostings(v.appendPostings(dst, at, false, m), at, true, m)
 	}
 	return dst, nil
 }
 
-// appendPostings appends the postings that add or subtract v. carried specifies that a [Carryover]
-// includes the change.
-func (v *packedVersion) appendPostings(dst []posting, at int64, subtract, carried bool) []posting {
+// appendPostings appends the postings that add or subtract v. m is 0 or measureCarried.
+func (v *packedVersion) appendPostings(dst []posting, at int64, subtract bool, m measure) []posting {
 	status := v.state()
-	switch {
-	case status == Lead && carried:
-		return append(dst, posting{at, postingKind{status, subtract, measurePending, v.scale, v.currency}, v.units})
-	case status == 0 || carried:
+	if status == 0 {
 		return dst
 	}
-	dst = append(dst, posting{at, postingKind{status, subtract, measurePayout, v.scale, v.currency}, v.units})
+	dst = append(dst, posting{at, postingKind{status, subtract, m, v.scale, v.currency}, v.units})
 	if c := &v.commission; c.units != 0 {
-		dst = append(dst, posting{at, postingKind{status, subtract, measureCommission, c.scale, c.currency}, c.units})
+		dst = append(dst, posting{at, postingKind{status, subtract, m | measureCommission, c.scale, c.currency}, c.units})
 	}
 	return dst
 }

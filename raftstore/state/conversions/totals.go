@@ -2,6 +2,7 @@ package conversions
 
 import (
 	"math/big"
+	"slices"
 
 	"turnout/internal/money"
 )
@@ -14,24 +15,31 @@ type Totals struct {
 	commission       sums
 }
 
+// add adds a posting that isn't carried, or one for which [postingKind.inReports] is true.
 func (t *Totals) add(p *posting) {
 	k, sign := &p.kind, int64(1)
 	if k.subtract {
 		sign = -1
 	}
-	units := sign * int64(p.units)
 	if k.measure == measureCommission {
-		t.commission.add(k.currency, k.scale, units)
+		t.commission.add(p, sign)
 		return
 	}
 	if k.status == Lead {
-		t.pending.add(k.currency, k.scale, units)
+		t.pending.add(p, sign)
 	}
-	if k.measure == measurePending {
+	if k.measure == measureCarried {
 		return
 	}
 	if t.counts[k.status] += sign; k.status != Rejected {
-		t.revenue.add(k.currency, k.scale, units)
+		t.revenue.add(p, sign)
+	}
+}
+
+// dropReplaced removes the currencies that occur only in versions that were both added and subtracted.
+func (t *Totals) dropReplaced() {
+	for _, list := range []*sums{&t.revenue, &t.pending, &t.commission} {
+		*list = slices.DeleteFunc(*list, func(s sum) bool { return s.versions == 0 })
 	}
 }
 
@@ -62,6 +70,7 @@ func (t *Totals) Commission() map[string]money.Decimal { return t.commission.dec
 type sum struct {
 	currency [3]byte
 	scale    uint8
+	versions int64 // number of amounts added, less those subtracted
 	units    int64
 	large    money.Decimal
 }
@@ -78,10 +87,11 @@ func (list *sums) find(currency [3]byte, scale uint8) *sum {
 	return &(*list)[len(*list)-1]
 }
 
-func (list *sums) add(currency [3]byte, scale uint8, units int64) {
+func (list *sums) add(p *posting, sign int64) {
 	const limit = 1 << 62 // A payout is less than 2^60 units, so the next addition cannot overflow.
-	s := list.find(currency, scale)
-	if s.units += units; s.units > limit || s.units < -limit {
+	s := list.find(p.kind.currency, p.kind.scale)
+	s.versions += sign
+	if s.units += sign * int64(p.units); s.units > limit || s.units < -limit {
 		s.large, s.units = s.value(), 0
 	}
 }

@@ -1,0 +1,145 @@
+package conversions
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"turnout/raftstore/state/record"
+)
+
+// SumConversions returns the totals of the current versions of the entries that match f. Unlike
+// [Conversions.SumPostings], it counts a refund in the period of its sale.
+func (s *Conversions) SumConversions(ctx context.Context, f Filter) (*Totals, error) {
+	totals := new(Totals)
+	// Blocks have times in whole slots, which cover the period from first to end.
+	first, end := time.UnixMicro(max(f.Since.UnixMicro(), 0)).Add(slotLength-1).Truncate(slotLength), f.Until.Truncate(slotLength)
+	// Blocks have no columns for orders, clicks and reviews. These filters select so few entries that a search is fast.
+	if f.Order != "" || f.ClickID != "" || f.InReview || !f.Until.IsZero() && !first.Before(end) {
+		return totals, s.sumEntries(ctx, f, totals)
+	}
+	before, within, after := f, f, f
+	before.Until, within.Since, within.Until, after.Since = first, first, end, end
+	err := s.sumBlocks(ctx, within, totals)
+	if err == nil {
+		err = s.sumEntries(ctx, before, totals)
+	}
+	if err == nil && !f.Until.IsZero() {
+		err = s.sumEntries(ctx, after, totals)
+	}
+	totals.dropReplaced()
+	return totals, err
+}
+
+// sumEntries adds the current versions of the entries that match f to totals.
+func (s *Conversions) sumEntries(ctx context.Context, f Filter, totals *Totals) error {
+	var postings []posting
+	return s.search(ctx, newSearch(f), func(p *packedEntry) (bool, error) {
+		var current packedVersion
+		for d := record.Decode(p.versions); len(d.Rest()) > 0; {
+			if current.read(&d); d.Err() != nil {
+				return false, p.wrap(d.Err())
+			}
+		}
+		postings = current.appendPostings(postings[:0], 0, false, 0)
+		for i := range postings {
+			totals.add(&postings[i])
+		}
+		return true, nil
+	})
+}
+
+// sumBlocks is like sumEntries, but much faster for many entries. It adds all postings of the matching
+// entries, including those after the period, so that all versions but the current ones cancel out. The
+// period must consist of whole slots.
+func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) error {
+	b := newBlock()
+	filter := newRowFilter(b, newSearch(f))
+	return s.eachBlock(ctx, span{firstPosition(f.Since), newPosition(math.MaxInt64, lastZone)}, b, func() {
+		for _, row := range filter.matchingRows() {
+			if p := b.posting(row); f.Status == 0 || p.kind.status == f.Status {
+				p.kind.measure &^= measureCarried
+				totals.add(&p)
+			}
+		}
+	})
+}
+
+// A rowFilter selects the rows of a block whose entries match a search. It is the equivalent of
+// [search.matches], except that it ignores the status.
+type rowFilter struct {
+	block  *block
+	tests  []columnTest
+	viewer *Viewer
+	// These columns are nil unless there is a viewer.
+	link, tags, partner *column
+
+	rows     []int
+	accepted []bool // by index in the column that is being tested
+}
+
+// A columnTest is a condition for the values of one column. It is evaluated once for each distinct value in a block.
+type columnTest struct {
+	column  *column
+	accepts func(value []byte) bool
+}
+
+// newRowFilter returns the filter for q, and adds the columns that it needs to b.
+func newRowFilter(b *block, q *search) *rowFilter {
+	f := &rowFilter{block: b, viewer: q.Viewer}
+	test := func(name string, accepts func([]byte) bool) {
+		f.tests = append(f.tests, columnTest{b.column(name), accepts})
+	}
+	test(columnEntrySlot, func(value []byte) bool {
+		slot := decodeNumber(value)
+		return slot >= slotOf(q.Since.UnixMicro()) && (q.Until.IsZero() || slot < slotOf(q.Until.UnixMicro()))
+	})
+	if q.Partner != "" || q.NoPartner {
+		test(PartnerDimension, q.selectsPartner)
+	}
+	if q.Store != "" {
+		test(columnStore, func(value []byte) bool { return string(value) == q.Store })
+	}
+	if q.Links != nil {
+		test(columnClick, func(value []byte) bool { return q.Viewer.SeesClick(decodeNumber(value)&flagByCoupon != 0) })
+		test(columnLink, func(value []byte) bool { return q.selectsLink(decodeNumber(value)) })
+	}
+	if q.Viewer != nil {
+		f.link, f.tags, f.partner = b.column(columnLink), b.column(columnTags), b.column(PartnerDimension)
+	}
+	return f
+}
+
+// matchingRows returns the numbers of the matching rows of the current block. They are valid until the next call.
+func (f *rowFilter) matchingRows() []int {
+	f.rows = zeroed(f.rows, len(f.block.units))
+	for row := range f.rows {
+		f.rows[row] = row
+	}
+	for _, t := range f.tests {
+		if len(f.rows) == 0 {
+			break
+		}
+		f.accepted = zeroed(f.accepted, len(t.column.values))
+		for i, value := range t.column.values {
+			f.accepted[i] = t.accepts(value)
+		}
+		f.keep(func(row int) bool { return f.accepted[t.column.rows[row]] })
+	}
+	if f.viewer != nil {
+		f.keep(func(row int) bool {
+			return f.viewer.sees(&head{link: decodeNumber(f.link.value(row)), tags: f.tags.value(row), partner: f.partner.value(row)})
+		})
+	}
+	return f.rows
+}
+
+func (f *rowFilter) keep(matches func(row int) bool) {
+	kept := f.rows[:0]
+	for _, row := range f.rows {
+		if matches(row) {
+			kept = append(kept, row)
+		}
+	}
+	f.rows = kept
+}
