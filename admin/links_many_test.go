@@ -18,10 +18,11 @@ import (
 
 // The fake store supports only what the tests of all routes need. The tests below use a real store.
 
-func (s *fakeStore) Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Link)) error {
+func (s *fakeStore) Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Outline) error) error {
 	page, err := s.List(raftstore.ListQuery{Domain: q.Domain, Prefix: q.Prefix, Tag: q.Tag, Limit: 1000})
 	for _, l := range page.Links {
-		fn(l)
+		var o link.Outline
+		err = errors.Join(err, o.Read(l.AppendBinary(nil)), fn(&o))
 	}
 	return err
 }

@@ -1,7 +1,6 @@
 package raftstore
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -175,70 +174,97 @@ func (s *Store) Matches(q *ListQuery, l *link.Link) bool {
 		l.MatchesSearch(q.Tag, q.Text) && (!q.Broken || len(s.BrokenOf(l)) > 0)
 }
 
-// Scan calls fn for each link that [Store.List] would return on any page, in key order and in a single
-// read transaction. It ignores q.Limit and q.Cursor. The link is overwritten after fn returns, so fn
-// must make a copy to keep it; a shallow copy is enough.
-func (s *Store) Scan(ctx context.Context, q ListQuery, fn func(*link.Link)) error {
+// Scan calls fn with the outline of each link that [Store.List] would return on any page, in key order
+// and in a single read transaction. It ignores q.Limit and q.Cursor. The outline and its encoding are
+// valid only until fn returns. Scan stops if fn returns an error.
+func (s *Store) Scan(ctx context.Context, q ListQuery, fn func(*link.Outline) error) error {
 	if q.Broken && len(s.BrokenTargets()) == 0 {
 		return nil
 	}
 	return s.viewAt(q.At, func(_ *state, links *linksAt) error {
 		c := walkFrom(links.cursor(), selection{Scope{q.Domain, q.Prefix}, true}, nil)
 		c.regexes, c.wholeSlug = q.Regexes, q.WholeSlug
-		var decoded link.Link
-		tags := newTagFilter(&q)
+		filter := s.newScanFilter(&q)
+		var o link.Outline
 		for n := 0; c.next(); n++ {
 			if err := s.checkReadContext(ctx, n); err != nil {
 				return err
 			}
-			if tags.excludes(c.key, c.value) {
-				continue
-			}
-			if err := decodeLinkInto(&decoded, c.key, c.value); err != nil {
+			body, err := record.Unseal(c.key, c.value)
+			if err != nil {
 				return err
 			}
-			if l := q.Bound.Filter(&decoded); l != nil && s.Matches(&q, l) {
-				fn(l)
+			matches, err := filter.read(&o, body)
+			if err != nil {
+				return fmt.Errorf("decode link %q: %w", c.key, err)
+			}
+			if !matches {
+				continue
+			}
+			if err := fn(&o); err != nil {
+				return err
 			}
 		}
 		return nil
 	})
 }
 
-// A tagFilter lists tags of which a link needs at least one. It lets a scan skip most links without
-// decoding them, such as all that don't belong to one partner. An empty filter excludes nothing.
-type tagFilter [][]byte
+// A scanFilter applies the filters and the binding of a query to encoded links. It decodes only the links
+// whose outline isn't enough to decide.
+type scanFilter struct {
+	store  *Store
+	query  *ListQuery
+	tags   []string // if not empty, a link needs one of these tags
+	text   *link.TextSearch
+	broken *link.SampleFilter // nil unless the query selects broken links
 
-// maxFilterTags limits a tagFilter, because searching for many tags is slower than decoding.
-const maxFilterTags = 8
+	decoded link.Link
+	visible []byte // the encoding of the fields that the binding allows
+}
 
-func newTagFilter(q *ListQuery) (f tagFilter) {
-	var tags []string
+func (s *Store) newScanFilter(q *ListQuery) *scanFilter {
+	f := &scanFilter{store: s, query: q, text: link.NewTextSearch(q.Text)}
 	switch b := q.Bound; {
 	case q.Tag != "":
-		tags = []string{q.Tag}
+		f.tags = []string{q.Tag}
 	case b != nil && b.own != nil:
-		tags = b.own.Tags
+		f.tags = b.own.Tags
 	case b != nil:
-		tags = b.Tags
+		f.tags = b.Tags
 	}
-	if len(tags) > maxFilterTags {
-		return nil
-	}
-	for _, tag := range tags {
-		f = append(f, []byte(tag))
+	if q.Broken {
+		f.broken = link.NewSampleFilter()
+		for _, b := range s.BrokenTargets() {
+			f.broken.Add(b.URL)
+		}
 	}
 	return f
 }
 
-// excludes reports whether a stored link certainly has none of the tags, which are stored verbatim.
-// It returns false for a damaged record, so that decoding reports the error.
-func (f tagFilter) excludes(key, value []byte) bool {
-	if len(f) == 0 {
-		return false
+// read reports whether the query selects the encoded link. If so, it sets o to the outline of the fields
+// that the binding allows.
+func (f *scanFilter) read(o *link.Outline, encoded []byte) (matches bool, err error) {
+	if err := o.Read(encoded); err != nil {
+		return false, err
 	}
-	body, err := record.Unseal(key, value)
-	return err == nil && !slices.ContainsFunc(f, func(tag []byte) bool { return bytes.Contains(body, tag) })
+	switch b := f.query.Bound; {
+	case len(f.tags) > 0 && !slices.ContainsFunc(f.tags, o.HasTag),
+		b != nil && len(b.Domains) > 0 && !slices.Contains(b.Domains, string(o.Domain)),
+		f.broken != nil && !o.MayHaveTarget(f.broken.MayContain):
+		return false, nil
+	}
+	if found, certain := f.text.Match(o); certain && (!found || f.broken == nil && f.query.Bound.Empty()) {
+		return found, nil
+	}
+	if err := f.decoded.UnmarshalBinary(encoded); err != nil {
+		return false, err
+	}
+	l := f.query.Bound.Filter(&f.decoded)
+	if l == nil || !f.store.Matches(f.query, l) {
+		return false, nil
+	}
+	f.visible = l.AppendBinary(f.visible[:0])
+	return true, o.Read(f.visible)
 }
 
 // LinkCount returns the number of links.

@@ -11,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"turnout/raftstore/link"
+	"turnout/raftstore/state/partners"
 	"turnout/raftstore/state/record"
 )
 
@@ -77,6 +80,52 @@ func TestListPagesAndSelects(t *testing.T) {
 	}
 	if _, err := s.List(ListQuery{Limit: 1001}); err == nil {
 		t.Error("a limit of 1001 was taken")
+	}
+}
+
+func TestScanSeesWhatListSees(t *testing.T) {
+	s := open(t, testOptions(t, t.TempDir()))
+	plain, noted := newLink("Plain", "https://a.example/gone?id={click_id}"), newLink("noted", "https://a.example/p")
+	split := newLink("split", "https://b.example/")
+	plain.Tags, noted.Tags = []string{"winter", "summer"}, []string{"summer"}
+	noted.Domain, noted.Note = "go.example.com", "Für Mia"
+	split.Split = []link.Variant{{ID: new(0), Target: "https://b.example/", Weight: 1}, {ID: new(1), Target: "https://down.example/Boots", Weight: 1}}
+	settings := link.DefaultSettings()
+	settings.CheckTargets = new("24h")
+	_, err := s.PutSettings(t.Context(), settings, Precondition{})
+	for _, l := range []*link.Link{plain, noted, split} {
+		_, putErr := s.Put(t.Context(), l, Precondition{})
+		err = errors.Join(err, putErr)
+	}
+	err = errors.Join(err, s.MarkTarget(t.Context(), "https://a.example/gone?id=0", "404"), s.MarkTarget(t.Context(), "https://down.example", "no such host"))
+	if err != nil || len(s.BrokenOf(plain)) != 1 {
+		t.Fatalf("the broken targets are %v: %v", s.BrokenTargets(), err)
+	}
+	partnerWith := func(p partners.Partner) *LinkBinding { return &LinkBinding{Partner: "mia", own: &p} }
+	for _, binding := range []*LinkBinding{
+		nil, {Tags: []string{"autumn", "winter"}}, {Tags: []string{"autumn"}}, {Domains: []string{"go.example.com"}},
+		partnerWith(partners.Partner{Tags: []string{"summer"}}), partnerWith(partners.Partner{Links: []string{"split"}}),
+	} {
+		for _, q := range []ListQuery{
+			{}, {Tag: "winter"}, {Text: "plain"}, {Text: "FÜR"}, {Text: "wint"}, {Text: "boots"}, {Text: "absent"}, {Broken: true}, {Broken: true, Text: "a.example"},
+		} {
+			q.Bound = binding
+			want, err := s.List(q)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := []*link.Link{}
+			if err := s.Scan(t.Context(), q, func(o *link.Outline) error {
+				l, err := link.DecodeBinary(o.Encoded())
+				got = append(got, l)
+				return err
+			}); err != nil {
+				t.Fatal(err)
+			}
+			if diff := cmp.Diff(want.Links, got); diff != "" {
+				t.Errorf("%+v with binding %+v (-List +Scan):\n%s", q, binding, diff)
+			}
+		}
 	}
 }
 

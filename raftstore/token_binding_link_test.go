@@ -3,9 +3,6 @@ package raftstore
 import (
 	"reflect"
 	"testing"
-
-	"turnout/raftstore/state/partners"
-	"turnout/raftstore/state/record"
 )
 
 func TestTokensKeepTheirLinks(t *testing.T) {
@@ -47,36 +44,6 @@ func TestLinksThatATokenSees(t *testing.T) {
 		}
 		if shown := test.b.Filter(l); (shown != nil) != test.want || shown != nil && (shown.Note != "") != (test.b == nil) || l.Note == "" {
 			t.Errorf("%+v: shown %+v", test.b, shown)
-		}
-	}
-}
-
-func TestScansSkipOnlyLinksWithoutTheTags(t *testing.T) {
-	l := newLink("a", "https://example.com/")
-	l.Tags = []string{"winter", "summer"}
-	key := []byte("key")
-	value := record.Seal(nil, key, l.AppendBinary(nil))
-	partnerWith := func(p partners.Partner) *LinkBinding { return &LinkBinding{Partner: "mia", own: &p} }
-	for _, test := range []struct {
-		name     string
-		query    ListQuery
-		excluded bool
-	}{
-		{"no filter", ListQuery{}, false},
-		{"one of its tags", ListQuery{Tag: "summer"}, false},
-		{"another tag", ListQuery{Tag: "autumn"}, true},
-		{"bound to one of its tags", ListQuery{Bound: &LinkBinding{Tags: []string{"autumn", "winter"}}}, false},
-		{"bound to another tag", ListQuery{Bound: &LinkBinding{Tags: []string{"autumn"}}}, true},
-		{"partner with one of its tags", ListQuery{Bound: partnerWith(partners.Partner{Tags: []string{"autumn", "summer"}})}, false},
-		{"partner with another tag", ListQuery{Bound: partnerWith(partners.Partner{Tags: []string{"autumn"}})}, true},
-		{"partner with its slug", ListQuery{Bound: partnerWith(partners.Partner{Links: []string{"a"}})}, false},
-	} {
-		f := newTagFilter(&test.query)
-		if got := f.excludes(key, value); got != test.excluded {
-			t.Errorf("%s: excluded is %t, want %t", test.name, got, test.excluded)
-		}
-		if f.excludes(key, value[:len(value)-1]) {
-			t.Errorf("%s: a damaged link is skipped", test.name)
 		}
 	}
 }

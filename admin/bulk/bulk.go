@@ -24,7 +24,7 @@ type Store interface {
 	AppliedIndex() uint64
 	SettingsWithRevision() (link.Settings, uint64)
 	Get(k link.Key) (*link.Link, error)
-	Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Link)) error
+	Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Outline) error) error
 	Matches(q *raftstore.ListQuery, l *link.Link) bool
 	EditLinks(ctx context.Context, edits []raftstore.LinkEdit) (raftstore.EditResult, error)
 	RewriteLinks(ctx context.Context, domain string, edit func(*link.Link) *link.Link, check func() error) (raftstore.EditResult, error)

@@ -71,7 +71,14 @@ func (s *selection) contains(l *link.Link) bool {
 // must not keep its argument.
 func (s *selection) each(ctx context.Context, found func(*link.Link), missing func(link.Key)) error {
 	if s.keys == nil {
-		return s.store.Scan(ctx, s.search, found)
+		var l link.Link
+		return s.store.Scan(ctx, s.search, func(o *link.Outline) error {
+			err := l.UnmarshalBinary(o.Encoded())
+			if err == nil {
+				found(&l)
+			}
+			return err
+		})
 	}
 	for _, k := range s.keys {
 		switch l, err := s.store.Get(k); {

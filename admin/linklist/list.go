@@ -5,6 +5,7 @@
 package linklist
 
 import (
+	"bytes"
 	"cmp"
 	"container/heap"
 	"context"
@@ -12,7 +13,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
-	"strings"
 
 	"turnout/raftstore"
 	"turnout/raftstore/link"
@@ -22,7 +22,7 @@ import (
 // Store is the subset of [raftstore.Store] that this package uses.
 type Store interface {
 	List(q raftstore.ListQuery) (raftstore.ListPage, error)
-	Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Link)) error
+	Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Outline) error) error
 	LinkCount() int
 }
 
@@ -66,29 +66,35 @@ func List(ctx context.Context, store Store, q Query) (Page, error) {
 		return Page{}, err
 	}
 	page := Page{ListPage: raftstore.ListPage{Links: []*link.Link{}}}
-	first := make(candidates, 0, q.Limit+1) // The extra link shows whether there is another page.
-	err = q.scan(ctx, store, func(l *link.Link) {
+	first := candidates{limit: q.Limit + 1} // The extra link shows whether there is another page.
+	var p position
+	err = q.scan(ctx, store, func(o *link.Outline) error {
 		page.Total++
-		if p := q.Order.positionOf(l); after == nil || p.compare(after) > 0 {
-			first.offer(p, l)
+		if p.set(q.Order, o); after == nil || p.compare(after) > 0 {
+			first.offer(&p, o.Encoded())
 		}
+		return nil
 	})
 	if err != nil {
 		return Page{}, err
 	}
-	slices.SortFunc(first, func(a, b *candidate) int { return a.compare(&b.position) })
-	if len(first) > q.Limit {
-		first = first[:q.Limit]
-		page.NextCursor = q.Order.encodeCursor(first[q.Limit-1].position)
+	list := first.sorted()
+	if len(list) > q.Limit {
+		list = list[:q.Limit]
+		page.NextCursor = q.Order.encodeCursor(&list[q.Limit-1].position)
 	}
-	for _, c := range first {
-		page.Links = append(page.Links, &c.link)
+	for _, c := range list {
+		l, err := link.DecodeBinary(c.encoded)
+		if err != nil {
+			return Page{}, fmt.Errorf("decode link %q: %w", c.key, err)
+		}
+		page.Links = append(page.Links, l)
 	}
 	return page, nil
 }
 
 // scan calls fn once for each link that q selects.
-func (q *Query) scan(ctx context.Context, store Store, fn func(*link.Link)) error {
+func (q *Query) scan(ctx context.Context, store Store, fn func(*link.Outline) error) error {
 	if len(q.Slugs) == 0 {
 		return store.Scan(ctx, q.ListQuery, fn)
 	}
@@ -104,18 +110,18 @@ func (q *Query) scan(ctx context.Context, store Store, fn func(*link.Link)) erro
 
 // A position is the place of a link in an [Order].
 type position struct {
-	time int64 // in Unix microseconds; 0 for ByName
-	key  link.Key
+	time int64  // in Unix microseconds; 0 for ByName
+	key  []byte // see [record.AppendLinkKey]
 }
 
-func (o Order) positionOf(l *link.Link) position {
-	switch o {
+// set sets p to the position of a link, and reuses the memory of p.
+func (p *position) set(order Order, o *link.Outline) {
+	switch p.key = append(append(append(p.key[:0], o.Domain...), 0, byte(o.Match)), o.Slug...); order {
 	case ByNewest:
-		return position{l.CreatedAt.UnixMicro(), l.Key()}
+		p.time = o.CreatedAt
 	case ByEdited:
-		return position{l.UpdatedAt.UnixMicro(), l.Key()}
+		p.time = o.UpdatedAt
 	}
-	return position{key: l.Key()}
 }
 
 // compare returns a negative number if p is listed before o, and a positive number if it is listed
@@ -124,17 +130,17 @@ func (p *position) compare(o *position) int {
 	if p.time != o.time {
 		return cmp.Compare(o.time, p.time)
 	}
-	return cmp.Or(strings.Compare(p.key.Domain, o.key.Domain), cmp.Compare(p.key.Match, o.key.Match), strings.Compare(p.key.Slug, o.key.Slug))
+	return bytes.Compare(p.key, o.key)
 }
 
 // encodeCursor returns the cursor for a page that ends at p. It consists of the time, unless o is
 // ByName, and the key.
-func (o Order) encodeCursor(p position) string {
+func (o Order) encodeCursor(p *position) string {
 	var b []byte
 	if o != ByName {
 		b = binary.BigEndian.AppendUint64(b, uint64(p.time))
 	}
-	return base64.RawURLEncoding.EncodeToString(record.AppendLinkKey(b, p.key))
+	return base64.RawURLEncoding.EncodeToString(append(b, p.key...))
 }
 
 // decodeCursor returns the position that a cursor refers to, or nil if the cursor is empty.
@@ -147,11 +153,11 @@ func (o Order) decodeCursor(cursor string) (*position, error) {
 	if err != nil || o != ByName && len(b) < 8 {
 		return nil, invalid
 	}
-	var p position
+	p := position{key: b}
 	if o != ByName {
-		p.time, b = int64(binary.BigEndian.Uint64(b)), b[8:]
+		p.time, p.key = int64(binary.BigEndian.Uint64(b)), b[8:]
 	}
-	if p.key, err = record.ParseLinkKey(b); err != nil {
+	if _, _, _, err := record.SplitLinkKey(p.key); err != nil {
 		return nil, invalid
 	}
 	return &p, nil
@@ -160,26 +166,34 @@ func (o Order) decodeCursor(cursor string) (*position, error) {
 // A candidate is a link that may belong on the page.
 type candidate struct {
 	position
-	link link.Link
+	encoded []byte
 }
 
-// candidates is a heap of the first links in the order, with the last of them on top. Its capacity
-// limits their number.
-type candidates []*candidate
+// candidates collects the first links in the order.
+type candidates struct {
+	limit int
+	heap  candidateHeap
+}
 
-// offer adds a copy of l, unless the heap is full of links that precede it.
-func (h *candidates) offer(p position, l *link.Link) {
-	switch {
-	case len(*h) < cap(*h):
-		heap.Push(h, &candidate{p, *l})
-	case p.compare(&(*h)[0].position) < 0:
-		*(*h)[0] = candidate{p, *l}
-		heap.Fix(h, 0)
+// offer adds a copy of a link, unless there are enough links that precede it.
+func (c *candidates) offer(p *position, encoded []byte) {
+	if len(c.heap) < c.limit {
+		heap.Push(&c.heap, &candidate{position{p.time, bytes.Clone(p.key)}, bytes.Clone(encoded)})
+	} else if last := c.heap[0]; p.compare(&last.position) < 0 {
+		last.time, last.key, last.encoded = p.time, append(last.key[:0], p.key...), append(last.encoded[:0], encoded...)
+		heap.Fix(&c.heap, 0)
 	}
 }
 
-func (h candidates) Len() int           { return len(h) }
-func (h candidates) Less(i, j int) bool { return h[i].compare(&h[j].position) > 0 }
-func (h candidates) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *candidates) Push(c any)        { *h = append(*h, c.(*candidate)) }
-func (h *candidates) Pop() any          { panic("BUG: candidates are only ever replaced") }
+func (c *candidates) sorted() []*candidate {
+	return slices.SortedFunc(slices.Values(c.heap), func(a, b *candidate) int { return a.compare(&b.position) })
+}
+
+// A candidateHeap has the last link in the order on top.
+type candidateHeap []*candidate
+
+func (h candidateHeap) Len() int           { return len(h) }
+func (h candidateHeap) Less(i, j int) bool { return h[i].compare(&h[j].position) > 0 }
+func (h candidateHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *candidateHeap) Push(c any)        { *h = append(*h, c.(*candidate)) }
+func (h *candidateHeap) Pop() any          { panic("BUG: candidates are only ever replaced") }

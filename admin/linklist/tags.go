@@ -20,20 +20,21 @@ func Tags(ctx context.Context, store Store, binding *raftstore.LinkBinding, text
 	list := api.TagList{Tags: []api.TagCount{}}
 	text = strings.ToLower(text)
 	indexes := map[string]int{} // into list.Tags
-	err := store.Scan(ctx, raftstore.ListQuery{Bound: binding}, func(l *link.Link) {
-		for _, tag := range l.Tags {
-			switch i, known := indexes[tag]; {
+	err := store.Scan(ctx, raftstore.ListQuery{Bound: binding}, func(o *link.Outline) error {
+		for _, b := range o.Tags {
+			switch i, known := indexes[string(b)]; {
 			case known:
 				list.Tags[i].Links++
-			case !strings.Contains(strings.ToLower(tag), text):
+			case !strings.Contains(strings.ToLower(string(b)), text):
 			case len(indexes) == maxCountedTags:
 				list.Truncated = true
 			default:
-				tag = strings.Clone(tag) // Otherwise it keeps the whole link in memory.
+				tag := string(b)
 				indexes[tag] = len(list.Tags)
 				list.Tags = append(list.Tags, api.TagCount{Tag: tag, Links: 1})
 			}
 		}
+		return nil
 	})
 	slices.SortFunc(list.Tags, func(a, b api.TagCount) int { return cmp.Or(cmp.Compare(b.Links, a.Links), cmp.Compare(a.Tag, b.Tag)) })
 	if len(list.Tags) > limit {

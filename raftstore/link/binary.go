@@ -185,21 +185,9 @@ func DecodeBinary(b []byte) (*Link, error) {
 // UnmarshalBinary is like [DecodeBinary] but overwrites l. After an error, the contents of l are
 // undefined.
 func (l *Link) UnmarshalBinary(b []byte) error {
-	if len(b) == 0 {
-		return fmt.Errorf("%w: it is empty", ErrCorrupt)
-	}
-	var last uint64
-	switch b[0] {
-	case versionPlain:
-		last = lastPlain
-	case versionRouting:
-		last = lastRouting
-	case versionFallback:
-		last = lastFallback
-	case versionVariants:
-		last = lastField
-	default:
-		return fmt.Errorf("%w: format %d, want %d to %d", ErrVersion, b[0], versionPlain, versionVariants)
+	last, err := lastFieldOf(b)
+	if err != nil {
+		return err
 	}
 	*l = *New()
 	r := reader{rest: string(b[1:])} // all strings of the link share this copy
@@ -232,6 +220,24 @@ func (l *Link) UnmarshalBinary(b []byte) error {
 	}
 	l.UpdatedAt = time.UnixMicro(l.CreatedAt.UnixMicro() + updated).UTC()
 	return nil
+}
+
+// lastFieldOf returns the highest field number that the format version of an encoded link allows.
+func lastFieldOf(b []byte) (uint64, error) {
+	if len(b) == 0 {
+		return 0, fmt.Errorf("%w: it is empty", ErrCorrupt)
+	}
+	switch b[0] {
+	case versionPlain:
+		return lastPlain, nil
+	case versionRouting:
+		return lastRouting, nil
+	case versionFallback:
+		return lastFallback, nil
+	case versionVariants:
+		return lastField, nil
+	}
+	return 0, fmt.Errorf("%w: format %d, want %d to %d", ErrVersion, b[0], versionPlain, versionVariants)
 }
 
 func (l *Link) decodeField(id uint64, v *reader) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"turnout/internal/ascii"
 )
@@ -96,4 +97,54 @@ func (in *instr) sample() (value string, ok bool) {
 		return "", sub && ascii.IsDigits(digits) || slices.Contains(paramMacros, name)
 	}
 	return "", false
+}
+
+// A SampleFilter is a set of the URLs and origins of samples. It rules out most targets that have neither,
+// and is much faster than [Link.Samples].
+type SampleFilter struct {
+	origins map[string]bool // true if the origin itself is in the set, false if only some of its URLs are
+	pages   map[string]bool
+}
+
+// NewSampleFilter returns an empty set.
+func NewSampleFilter() *SampleFilter {
+	return &SampleFilter{origins: map[string]bool{}, pages: map[string]bool{}}
+}
+
+// Add adds a URL or an origin to the set.
+func (f *SampleFilter) Add(url string) {
+	page, originLen, _ := cutPage([]byte(url))
+	origin := url[:originLen]
+	f.origins[origin] = f.origins[origin] || origin == url
+	f.pages[string(page)] = true
+}
+
+// MayContain returns false only if the set has neither the URL nor the origin of the sample of target.
+func (f *SampleFilter) MayContain(target []byte) bool {
+	page, originLen, literal := cutPage(target)
+	if !literal && originLen == len(page) {
+		return true
+	}
+	whole, known := f.origins[string(page[:originLen])]
+	return whole || known && (!literal || f.pages[string(page)])
+}
+
+// cutPage returns a URL or target without its query, fragment and final slash, and the length of its origin.
+// If literal is false, page ends early, at a macro or at a character that is escaped in a sample.
+func cutPage(url []byte) (page []byte, originLen int, literal bool) {
+	page, literal = url, true
+	for i, c := range url {
+		if c == '?' || c == '#' || c == '{' || c == '}' || c >= utf8.RuneSelf {
+			page, literal = url[:i], c == '?' || c == '#'
+			break
+		}
+	}
+	if literal {
+		page = bytes.TrimSuffix(page, []byte("/"))
+	}
+	host := bytes.IndexByte(page, '/') + len("//")
+	if slash := bytes.IndexByte(page[min(host, len(page)):], '/'); slash >= 0 {
+		return page, host + slash, literal
+	}
+	return page, len(page), literal
 }

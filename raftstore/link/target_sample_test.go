@@ -28,3 +28,36 @@ func TestSamples(t *testing.T) {
 		}
 	}
 }
+
+func TestSampleFilterRulesOutOnlyOtherPages(t *testing.T) {
+	var targets []string
+	for _, host := range []string{"https://a.example", "https://a.example:8443", "http://b.example"} {
+		for _, rest := range []string{"", "/", "?x=1", "#top", "/p", "/p/", "/p?id={click_id}", "/p?id={param.id}", "/{country}/p", "/{path}", "/größe", "{+uri}", "/{{a}}", "/p?q=ü", "/p?u=https://a.example/"} {
+			targets = append(targets, host+rest)
+		}
+	}
+	for _, macros := range []bool{true, false} {
+		for _, target := range targets {
+			l := New()
+			l.Slug, l.Match, l.Target, l.Macros = "a", Prefix, target, macros
+			samples := l.Samples()
+			if len(samples) != 1 {
+				t.Fatalf("%s has %d samples, want 1", target, len(samples))
+			}
+			for _, url := range []string{samples[0].URL, samples[0].URL[:samples[0].OriginLen]} {
+				f := NewSampleFilter()
+				if f.Add(url); !f.MayContain([]byte(target)) {
+					t.Errorf("a filter with %s rules out %s", url, target)
+				}
+			}
+		}
+	}
+	f := NewSampleFilter()
+	f.Add("https://a.example/p?id=0")
+	f.Add("https://b.example/")
+	for _, target := range []string{"https://a.example/q?id={click_id}", "https://b.example/p", "https://c.example/{country}", "mailto:a@a.example"} {
+		if f.MayContain([]byte(target)) {
+			t.Errorf("the filter doesn't rule out %s", target)
+		}
+	}
+}
