@@ -28,7 +28,12 @@ const consoleCSP = "default-src 'none'; script-src 'self'; style-src 'self'; img
 
 // console serves the console's page and static files.
 func (s *Server) console(w *response, r *request) error {
-	name := path.Join("console", path.Clean("/"+r.param))
+	// Only the current version may be cached, because it is the only one that this node can serve.
+	file, versioned := strings.CutPrefix(r.param, consoleVersion()+"/")
+	if !versioned && strings.HasPrefix(file, "@") {
+		_, file, _ = strings.Cut(file, "/")
+	}
+	name := path.Join("console", path.Clean("/"+file))
 	if r.param == "" {
 		name = "console/index.html"
 	}
@@ -40,24 +45,49 @@ func (s *Server) console(w *response, r *request) error {
 			return errNotOnPartnerPage()
 		}
 	}
-	return serveConsoleFile(w, r, name)
+	return serveConsoleFile(w, r, name, versioned)
 }
 
 // reference serves the page of the API reference, which renders openapi.yaml.
 func (s *Server) reference(w *response, r *request) error {
-	return serveConsoleFile(w, r, "console/reference/index.html")
+	return serveConsoleFile(w, r, "console/reference/index.html", false)
 }
 
-func serveConsoleFile(w *response, r *request, name string) error {
+// consoleVersion returns a path element that changes with any file of the console. Pages load their
+// files from below it, so that browsers can keep them without revalidating each module on every visit.
+var consoleVersion = sync.OnceValue(func() string {
+	h := sha256.New()
+	err := fs.WalkDir(consoleFiles, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		b, err := fs.ReadFile(consoleFiles, name)
+		fmt.Fprintf(h, "%q %d %s", name, len(b), b)
+		return err
+	})
+	if err != nil {
+		panic(fmt.Sprintf("BUG: read the embedded console: %v", err))
+	}
+	return fmt.Sprintf("@%x", h.Sum(nil)[:8])
+})
+
+// serveConsoleFile responds with an embedded file. versioned specifies that its URL has the current version.
+func serveConsoleFile(w *response, r *request, name string, versioned bool) error {
 	b, err := fs.ReadFile(consoleFiles, name)
 	if err != nil {
 		return api.NewProblem(api.KindNoSuchPath, "the console has no file %q", api.Clip(r.param))
+	}
+	if path.Ext(name) == ".html" {
+		b = bytes.ReplaceAll(b, []byte(`="console/`), []byte(`="console/`+consoleVersion()+"/"))
 	}
 	h := w.Header()
 	h.Set("Content-Security-Policy", consoleCSP)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache") // revalidate with the ETag
+	if versioned {
+		h.Set("Cache-Control", "max-age=31536000, immutable")
+	}
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sha256.Sum256(b)))
 	http.ServeContent(w, r.Request, name, time.Time{}, bytes.NewReader(b))
 	return nil

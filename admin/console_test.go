@@ -1,6 +1,9 @@
 package admin_test
 
-import "testing"
+import (
+	"regexp"
+	"testing"
+)
 
 // A conditional request for an unchanged console file gets a 304.
 func TestConsoleETag(t *testing.T) {
@@ -10,5 +13,20 @@ func TestConsoleETag(t *testing.T) {
 	script.header = map[string]string{"If-None-Match": first.header.Get("ETag")}
 	if again := a.do(script); first.status != 200 || again.status != 304 || again.body != "" {
 		t.Errorf("answered %d, and then %d with %d bytes", first.status, again.status, len(again.body))
+	}
+}
+
+func TestOnlyTheCurrentVersionOfTheConsoleIsCached(t *testing.T) {
+	a := newTestServer(t)
+	script := regexp.MustCompile(`src="(console/@\w+/app.js)"`).FindStringSubmatch(a.do(call{method: "GET", path: "/", token: "-"}).body)
+	if script == nil {
+		t.Fatal("the page has no script with a version")
+	}
+	for path, want := range map[string]string{
+		"/": "no-cache", "/console/app.js": "no-cache", "/console/@0123/app.js": "no-cache", "/" + script[1]: "max-age=31536000, immutable",
+	} {
+		if res := a.do(call{method: "GET", path: path, token: "-"}); res.status != 200 || res.header.Get("Cache-Control") != want {
+			t.Errorf("GET %s: status %d and Cache-Control %q, want 200 and %q", path, res.status, res.header.Get("Cache-Control"), want)
+		}
 	}
 }

@@ -128,7 +128,7 @@ func TestPartnerPageOverTLS(t *testing.T) {
 	}
 	for _, path := range []string{
 		"/v1/statements/zebra", "/v1/statements/zebra/months", "/v1/statements", "/v1/settings", "/v1/tokens", "/v1/clicks/tail", "/v1/session/methods", "/v1/session/sso", "/metrics", "/readyz",
-		"/openapi.yaml", "/debug/pprof/", "/console/app.js", "/console/index.html", "/console/portal/../pages.js", "/mia", "/_/postback",
+		"/openapi.yaml", "/debug/pprof/", "/console/app.js", "/console/@0123/app.js", "/console/index.html", "/console/portal/../pages.js", "/mia", "/_/postback",
 	} {
 		call(404, "GET", path, "")
 	}

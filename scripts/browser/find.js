@@ -103,5 +103,8 @@ globalThis.find = (() => {
     return { name: fileName, content: new Uint8Array(await blob.arrayBuffer()).toBase64() };
   }
 
-  return { scope, loading, missing, control, value: valueOf, click, fill, upload, table, term, download };
+  // module imports a file of the console from the same address as the page does, which includes the version.
+  const module = (file) => import(new URL(file, document.querySelector("link[rel=icon]").href));
+
+  return { scope, loading, missing, control, value: valueOf, click, fill, upload, table, term, download, module };
 })();

@@ -224,7 +224,7 @@ func (p *page) signInAs(n *node, token string) {
 // and shows the texts.
 func (p *page) visit(address string, texts ...string) {
 	p.t.Helper()
-	p.run(`(await import("./console/lib/router.js")).navigate(` + quoted("#/"+address) + `)`)
+	p.run(`(await find.module("lib/router.js")).navigate(` + quoted("#/"+address) + `)`)
 	p.waitLoaded()
 	p.waitText(texts...)
 }

@@ -44,7 +44,7 @@ func TestQRCodesCanBeScanned(t *testing.T) {
 	const address = "https://go.example.com/go/summer"
 	p := openPage(t)
 	p.signIn(startNode(t))
-	p.run(`(await import("./console/ui/qr.js")).openQRDialog(` + quoted(address) + `, "go/summer")`)
+	p.run(`(await find.module("ui/qr.js")).openQRDialog(` + quoted(address) + `, "go/summer")`)
 	if got := p.scanQRCode(); got != address {
 		t.Errorf("the code on the screen contains %q, want %q", got, address)
 	}

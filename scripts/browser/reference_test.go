@@ -31,7 +31,7 @@ func TestAPIReference(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inPage := p.run(`const { parseYAML } = await import("./console/reference/yaml.js");
+	inPage := p.run(`const { parseYAML } = await find.module("reference/yaml.js");
 		return JSON.stringify(parseYAML(await (await fetch("openapi.yaml")).text()))`)
 	if err := errors.Join(json.Unmarshal(encoded, &want), json.Unmarshal([]byte(inPage), &got)); err != nil {
 		t.Fatal(err)
@@ -85,7 +85,7 @@ func TestShortURLs(t *testing.T) {
 		{"*", "a/*", "prefix", public, "null"},
 		{"*", "^/a$", "regex", public, "null"},
 	} {
-		got := p.run(fmt.Sprintf(`return (await import("./console/lib/address.js")).shortURL({domain: %q, slug: %q, match: %q}, {public_url: %q})`,
+		got := p.run(fmt.Sprintf(`return (await find.module("lib/address.js")).shortURL({domain: %q, slug: %q, match: %q}, {public_url: %q})`,
 			tt.domain, tt.slug, tt.match, tt.public))
 		if got != tt.want {
 			t.Errorf("%+v: got %q", tt, got)

@@ -171,7 +171,7 @@ func TestPeriodsBeginAtMidnightInTheirTimeZone(t *testing.T) {
 		"since=2024-09-08&until=2024-09-08&tz=America/Santiago": "2024-09-08T04:00:00.000Z 2024-09-09T03:00:00.000Z", // no midnight
 		"since=2024-02-29&until=2024-02-01&tz=Asia/Kathmandu":   "2024-01-31T18:15:00.000Z 2024-02-29T18:15:00.000Z", // reversed
 	} {
-		got := p.run(`const { query } = (await import("./console/ui/period.js")).readPeriod(new URLSearchParams(` + quoted(address) + `));
+		got := p.run(`const { query } = (await find.module("ui/period.js")).readPeriod(new URLSearchParams(` + quoted(address) + `));
 			return query.since + " " + query.until`)
 		if got != want {
 			t.Errorf("%s is the period %s, want %s", address, got, want)

@@ -42,7 +42,7 @@ func TestDemoScreenshots(t *testing.T) {
 	p.takePictures("console")
 
 	var report struct{ Total struct{ Clicks int } }
-	n.get("/v1/reports?"+p.run(`const { query } = (await import("./console/ui/period.js")).readPeriod(new URLSearchParams("since=7d"));
+	n.get("/v1/reports?"+p.run(`const { query } = (await find.module("ui/period.js")).readPeriod(new URLSearchParams("since=7d"));
 		return new URLSearchParams({ since: query.since, tz: `+quoted(zone)+` })`), &report)
 	for _, by := range []string{"day", "country", "hour", "tag,day", "link"} {
 		p.visit("reports?by=" + by)
