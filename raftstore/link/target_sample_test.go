@@ -32,7 +32,7 @@ func TestSamples(t *testing.T) {
 func TestSampleFilterRulesOutOnlyOtherPages(t *testing.T) {
 	var targets []string
 	for _, host := range []string{"https://a.example", "https://a.example:8443", "http://b.example"} {
-		for _, rest := range []string{"", "/", "?x=1", "#top", "/p", "/p/", "/p?id={click_id}", "/p?id={param.id}", "/{country}/p", "/{path}", "/größe", "{+uri}", "/{{a}}", "/p?q=ü", "/p?u=https://a.example/"} {
+		for _, rest := range []string{"", "/", "?x=1", "#top", "/p", "/p/", "/p?id={click_id}", "/p?id={query.id}", "/{country}/p", "/{path}", "/größe", "{+uri}", "/{{a}}", "/p?q=ü", "/p?u=https://a.example/"} {
 			targets = append(targets, host+rest)
 		}
 	}
