@@ -9,11 +9,9 @@ import (
 	"os/exec"
 	"syscall"
 	"time"
-
-	"turnout/scripts/torture/world"
 )
 
-// chromiumTimeout limits the lifetime of a browser, and with it every wait for the browser.
+// chromiumTimeout limits all waits for a browser together, unless the deadline of its replies is extended.
 const chromiumTimeout = time.Minute
 
 // A chromium is a headless browser with one tab. It is controlled with the DevTools protocol over a
@@ -43,8 +41,15 @@ type hop struct {
 	Protocol string // such as "http/1.1", "h2" or "h3"
 }
 
-// startChromium starts a browser on host, with the given profile directory and additional flags.
-func startChromium(host *world.Host, profile string, flags ...string) (*chromium, error) {
+// startProcessGroup starts cmd in a process group of its own, which ends with this process.
+func startProcessGroup(cmd *exec.Cmd) error {
+	exitWithParent(cmd).SysProcAttr.Setpgid = true
+	return cmd.Start()
+}
+
+// startChromium starts a browser with the given profile directory and additional flags. start must put it
+// into a process group of its own.
+func startChromium(start func(*exec.Cmd) error, profile string, flags ...string) (*chromium, error) {
 	flags = append([]string{"--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking", "--disable-component-update",
 		"--disable-sync", "--no-proxy-server", "--remote-debugging-pipe", "--user-data-dir=" + profile}, flags...)
 	if os.Geteuid() == 0 {
@@ -58,7 +63,7 @@ func startChromium(host *world.Host, profile string, flags ...string) (*chromium
 	c.cmd.ExtraFiles = []*os.File{browserIn, browserOut}
 	err := errors.Join(err1, err2)
 	if err == nil {
-		err = errors.Join(replies.SetReadDeadline(time.Now().Add(chromiumTimeout)), host.Start(c.cmd))
+		err = errors.Join(replies.SetReadDeadline(time.Now().Add(chromiumTimeout)), start(c.cmd))
 	}
 	if err == nil {
 		err = c.openTab()

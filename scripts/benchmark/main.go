@@ -93,6 +93,7 @@ func parts() []part {
 		{name: "postbacks", optIn: true, run: (*settings).printPostbacks},
 		{name: "orders", optIn: true, run: (*settings).printOrders},
 		{name: "conversions", optIn: true, run: (*settings).printConversions},
+		{name: "console", optIn: true, run: (*settings).printConsole},
 		{name: "shipping", optIn: true, run: (*settings).printShipping},
 	}
 }
@@ -119,11 +120,11 @@ func run() error {
 	flag.DurationVar(&s.sustain, "sustain", time.Minute, "how long the part sustained lasts")
 	flag.DurationVar(&s.overload, "overload", 12*time.Second, "how long each load of the part overload lasts")
 	protocols := flag.String("protocols", "https,proxy,http,http3", "`protocols` of the part overload, each with an optional share of a core, as in http:0.02")
-	flag.IntVar(&s.importSize, "moving", 1_000_000, "links that the parts import and moving bring in")
+	flag.IntVar(&s.importSize, "moving", 1_000_000, "links that the parts import, moving and console bring in")
 	flag.IntVar(&s.tableRows, "rows", 1_000_000, "rows of sales and costs that the part tables imports")
 	flag.IntVar(&s.backlog, "backlog", 2_000_000, "clicks that the part shipping ships to each sink")
-	flag.IntVar(&s.conversions, "conversions", 2_000_000, "size of the larger ledger in the part conversions; the smaller has a tenth")
-	flag.StringVar(&s.keepDir, "keep", "", "`directory` in which the part conversions keeps its filled data directories, and reuses them")
+	flag.IntVar(&s.conversions, "conversions", 2_000_000, "size of the larger ledger in the parts conversions and console")
+	flag.StringVar(&s.keepDir, "keep", "", "`directory` in which the parts conversions and console keep their filled data directories, and reuse them")
 	flag.IntVar(&s.orders, "orders", 10_000, "orders of each kind of store in each round of the part orders")
 	flag.StringVar(&s.baseline, "baseline", lastRelease, "`commit` that the parts baseline, import and postbacks compare with")
 	flag.StringVar(&s.chartDir, "charts", "", "`directory` for charts, as SVG; without: none")

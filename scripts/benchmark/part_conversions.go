@@ -17,6 +17,8 @@ import (
 
 const (
 	ledgerDays = 30
+	// taggedPartner is the name of the partner that owns the links with one tag.
+	taggedPartner = "mia"
 	// ordersPerClick is the number of conversions of each click. It is more than one only to shorten
 	// the preparation.
 	ordersPerClick = 2
@@ -117,10 +119,10 @@ func fillLedger(node *turnoutServer, dir string, w *workload, size int) error {
 			return err
 		}
 		if day == 0 {
-			// The partner is only sent rejections, of which there are none.
-			const partner = `{"url":"http://127.0.0.1:1/","params":{"sub1":"source-1"},"statuses":["rejected"]}`
-			_, err := node.Call(http.MethodPut, "/v1/partners/acme", strings.NewReader(partner))
-			if err := errors.Join(err, node.importLinks(w.ndjson, "merge", w.n)); err != nil {
+			// One partner earns commissions on a tenth of the sales, and the other on a twentieth.
+			_, err1 := node.Call(http.MethodPut, "/v1/partners/acme", strings.NewReader(`{"params":{"sub1":"source-1"},"commission":{"percent":"10"}}`))
+			_, err2 := node.Call(http.MethodPut, "/v1/partners/"+taggedPartner, strings.NewReader(`{"tags":["shop-3"],"commission":{"percent":"10"}}`))
+			if err := errors.Join(err1, err2, node.importLinks(w.ndjson, "merge", w.n)); err != nil {
 				return err
 			}
 		}

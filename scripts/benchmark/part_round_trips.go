@@ -244,5 +244,5 @@ func (b *visitBench) startBrowser(c visitCase, profile string) (*chromium, error
 	if !c.upgrade {
 		flags = append(flags, "--disable-features=HttpsUpgrades,HttpsFirstBalancedModeAutoEnable")
 	}
-	return startChromium(b.client, profile, flags...)
+	return startChromium(b.client.Start, profile, flags...)
 }
