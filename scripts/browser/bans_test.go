@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -31,10 +32,37 @@ func TestBans(t *testing.T) {
 		t.Errorf("%s doesn't have the formula as text:\n%s", file.Name, file.Content)
 	}
 
+	p.fill("Search bans", "203.0")
+	p.click("Search")
+	p.waitText("Enter an address or a network")
+	p.fill("Search bans", "203.0.113.0/24")
+	p.click("Search")
+	p.waitGone("2001:db8::/64")
+
 	p.click("Lift", "203.0.113.7")
 	p.click("Lift ban")
 	p.waitGone(xssPayload)
 	if got := string(n.call("GET", "/v1/bans", "")); strings.Contains(got, "203.0.113.7") {
 		t.Errorf("the ban remains: %s", got)
 	}
+	p.waitText("No ban matches this address.")
+
+	// An error is shown even if its dialog has been closed.
+	p.click("Ban an address")
+	p.fill("IP address", "nonsense")
+	p.closeWhileSending("Ban")
+	p.waitFor(`document.querySelector(".toast.bad")`)
+
+	// An automatic ban has the name of its signal as the reason.
+	n.call("PATCH", "/v1/settings", `{"fraud":{"signals":{"honeypot":{"bans":true}}}}`)
+	n.call("PUT", "/v1/links/trap", `{"target":"https://shop.example/","honeypot":true}`)
+	eventually(t, func() error {
+		n.visit("/trap", "DE", "198.51.100.9", windowsChrome)
+		if got := string(n.call("GET", "/v1/bans", "")); !strings.Contains(got, "198.51.100.9") {
+			return fmt.Errorf("the address is not banned yet: %s", got)
+		}
+		return nil
+	})
+	p.fill("Search bans", "")
+	p.waitText("The address followed a hidden trap link")
 }

@@ -236,6 +236,19 @@ func (p *page) click(name string, within ...string) {
 	p.retry("click", append([]string{name}, within...)...)
 }
 
+// closeWhileSending clicks the button that submits a dialog, and closes the dialog before the request
+// reaches the node.
+func (p *page) closeWhileSending(button string) {
+	p.t.Helper()
+	p.run(`const send = fetch;
+		const released = new Promise((resolve) => { globalThis.releaseRequests = resolve; });
+		globalThis.fetch = (...args) => released.then(() => send(...args))`)
+	p.click(button)
+	p.click("Close")
+	p.waitFor(`!document.querySelector("dialog")`)
+	p.run(`releaseRequests()`)
+}
+
 // fill types a value into the control with the given label, or selects the option with that text.
 // within is as for click.
 func (p *page) fill(label, value string, within ...string) {

@@ -51,6 +51,11 @@ func TestAPIReference(t *testing.T) {
 		t.Errorf("these pages are missing or have gaps: %s", broken)
 	}
 
+	// A reference can add required fields to a schema, and the items of an array can refer to their values.
+	p.run(`location.hash = "#createToken"`)
+	p.waitText("One of: admin, links:write")
+	p.waitFor(`["id", "token"].every((name) => [...document.querySelectorAll("dt")].some((dt) => dt.textContent === name + "stringrequired"))`)
+
 	p.fill("Search the API", xssPayload)
 	p.waitText("Operations: 0")
 	p.fill("Search the API", "idempotency-key create")

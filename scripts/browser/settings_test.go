@@ -112,11 +112,15 @@ func TestSettings(t *testing.T) {
 	n := startNode(t)
 	p := openPage(t)
 	p.signIn(n)
+	waitSaved := func(card string) {
+		t.Helper()
+		p.waitText(card + ": saved.")
+		p.run(`document.querySelector(".toast [aria-label=Dismiss]")?.click()`) // It also closes by itself.
+	}
 	save := func(card string) {
 		t.Helper()
 		p.click("Save", card)
-		p.waitText(card + ": saved.")
-		p.run(`document.querySelector(".toast [aria-label=Dismiss]")?.click()`) // It also closes by itself.
+		waitSaved(card)
 	}
 	want := func(path, value string) {
 		t.Helper()
@@ -135,8 +139,22 @@ func TestSettings(t *testing.T) {
 	p.click("Save", "Days to keep changes")
 	p.waitText("Someone has just changed “Days to keep changes” to “60”.")
 	want("history_days", "60")
-	save("History")
+
+	// A shorter history deletes data, so it must be confirmed.
+	p.click("Save", "Days to keep changes")
+	p.waitText("Changes older than 30 days are deleted")
+	want("history_days", "60")
+	p.click("Save and delete")
+	waitSaved("History")
 	want("history_days", "30")
+
+	// Canceling after a conflict shows the other person's value, and no error.
+	p.fill("Public address", "mine.example")
+	n.call("PATCH", "/v1/settings", `{"public_url":"https://theirs.example"}`)
+	p.click("Save", "Public address")
+	p.waitText("Someone has just changed “Public address”")
+	p.click("Cancel", "Public address")
+	p.waitFor(`find.value("Public address") === "https://theirs.example" && !document.querySelector("main .error")`)
 	p.fill("Public address", "go.example.com")
 	save("Public address")
 	want("public_url", `"https://go.example.com"`)
@@ -145,6 +163,9 @@ func TestSettings(t *testing.T) {
 	p.fill("Repeated clicks: Within", "soon")
 	p.click("Save", "Signals")
 	p.waitText("Enter a length of time")
+	p.fill("Repeated clicks: Within", "1 day 12 hours")
+	p.click("Save", "Signals")
+	p.waitText("This is 36 hours. Enter whole seconds from 10 seconds to 1 hour.")
 	p.fill("Repeated clicks: Within", "2 minutes")
 	p.fill("Repeated clicks: More than", "5")
 	save("Signals")
@@ -153,8 +174,11 @@ func TestSettings(t *testing.T) {
 	p.fill("Blocked networks", "AS64496 64497")
 	p.click("Save", "Blocked addresses")
 	p.waitFor(`find.control("Blocked addresses").ariaInvalid === "true"`)
+	p.waitGone("fraud.block")
 	p.fill("Blocked addresses", "")
+	p.fill("Blocked referrers", "https://spam.example/")
 	save("Lists")
+	want("fraud.referrers", `["spam.example"]`)
 	want("fraud.blocked_asns", "[64496,64497]")
 	p.fill("Invalid visits", "Send to another URL")
 	p.fill("URL for invalid visits", "https://safe.example/")
@@ -170,11 +194,23 @@ func TestSettings(t *testing.T) {
 	p.click("Remove rate 1")
 	save("Currencies")
 	want("conversions.exchange_rates", `{"GBP":"1.27"}`)
+	p.fill("Main currency", "eur")
+	p.click("Save", "Currencies")
+	p.waitText("The rate for GBP is still in USD.")
+	p.fill("1 GBP in EUR", "1.17")
+	save("Currencies")
+	want("conversions.default_currency", `"EUR"`)
+
+	p.visit("settings?section=sign-in")
+	p.click("Set up single sign-on")
+	p.click("Cancel")
+	p.waitText("Single sign-on is off.")
 
 	p.visit("settings?section=alerts")
 	p.fill("Webhook URL", chat.URL+"/secret")
 	save("Notifications")
 	p.fill("Message format", "Slack")
+	p.waitGone("Send a test message") // It would use the saved format.
 	save("Notifications")
 	p.click("Send a test message")
 	p.waitText("The test message was delivered.")
@@ -214,7 +250,8 @@ func TestSettings(t *testing.T) {
 	save("Certificates")
 	want("acme.external_account", "null")
 
-	p.visit("changes", "Files: robots.txt: User-agent: * → None", "Webhook URL: None → Hidden")
+	p.visit("changes", "Files: robots.txt: User-agent: * → None", "Webhook URL: None → Hidden", "Muted alerts: None → Two voters",
+		"Default redirect type: Temporary (302) → Temporary, same method (307)")
 	p.waitGone("encrypted:")
 
 	p.visit("settings?section=data")
@@ -226,6 +263,10 @@ func TestSettings(t *testing.T) {
 	p.fill("Mirror URL", chat.URL)
 	save("Countries")
 	want("geoip.url", quoted(chat.URL))
+	p.fill("Download updates from", "MaxMind (needs an account)")
+	p.waitFor(`find.value("Mirror URL") === ""`) // DB-IP's mirror must not get the license key.
+	p.fill("Download updates from", "DB-IP (free)")
+	p.waitFor(`find.value("Mirror URL") === ` + quoted(chat.URL))
 	p.fill("Download updates from", "Don't download")
 	save("Countries")
 	want("geoip", "null")
@@ -263,7 +304,7 @@ func TestErasePerson(t *testing.T) {
 	p.click("Select all")
 	p.checkAccessibility("settings-privacy")
 	p.click("Erase selected")
-	p.click("Erase for good")
+	p.closeWhileSending("Erase for good")
 	p.waitText("Erasure receipt")
 	if got := p.term("Clicks erased"); got != "1" {
 		t.Errorf("the receipt has %s clicks, want 1", got)

@@ -1,7 +1,11 @@
 package browser
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/chromedp/chromedp"
 )
@@ -38,6 +42,23 @@ func TestLostConnection(t *testing.T) {
 	p := openPage(t)
 	p.signIn(n)
 	p.waitText("All systems normal")
+
+	// An upload also fails without a response if the file was saved again after it was chosen.
+	file := filepath.Join(t.TempDir(), "links.csv")
+	save := func(content string, modified time.Time) {
+		t.Helper()
+		if err := errors.Join(os.WriteFile(file, []byte(content), 0o666), os.Chtimes(file, modified, modified)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	save("slug,target\na,https://shop.example/\n", time.Now().Add(-time.Hour))
+	p.visit("import")
+	p.do(chromedp.SetUploadFiles("input[type=file]", []string{file}))
+	p.waitText("Import 1 link")
+	save("slug,target\nb,https://shop.example/b\n", time.Now())
+	p.click("Import 1 link")
+	p.waitText("The file has changed since you chose it.", "All systems normal")
+
 	n.proc.Stop(0)
 	p.waitText("Connection lost since")
 	p.waitGone("All systems normal")

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -14,7 +14,14 @@ import (
 func TestStatus(t *testing.T) {
 	shop := httptest.NewServer(http.NotFoundHandler())
 	defer shop.Close()
-	n := startNode(t, "--node-id", "a", "--sink", "warehouse=file://"+filepath.Join(t.TempDir(), "clicks.ndjson"))
+	var rejecting atomic.Bool
+	warehouse := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if rejecting.Load() {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	}))
+	defer warehouse.Close()
+	n := startNode(t, "--node-id", "a", "--sink", "warehouse="+warehouse.URL)
 	n.call("PATCH", "/v1/settings", `{"check_targets":"1s","private_networks":["127.0.0.1"]}`)
 	n.muteMachineAlerts()
 	n.call("POST", "/v1/links", fmt.Sprintf(`{"slug":%s,"target":"%s/deal"}`, quoted("deal"+xssPayload), shop.URL))
@@ -29,14 +36,6 @@ func TestStatus(t *testing.T) {
 	if rows := p.table("Certificates"); len(rows) != 1 || rows[0]["Status"] != "Failed" || rows[0]["Actions"] != "Open settings" {
 		t.Errorf("the certificates are %q", rows)
 	}
-
-	p.click("Pause")
-	p.waitText("Paused")
-	if got := string(n.call("GET", "/v1/sinks", "")); !strings.Contains(got, `"paused"`) {
-		t.Errorf("the sink is not paused: %s", got)
-	}
-	p.click("Resume")
-	p.waitText("Running")
 
 	// Clicks drop out of this list after a minute, so a slow run needs new ones.
 	eventually(t, func() error {
@@ -71,7 +70,28 @@ func TestStatus(t *testing.T) {
 		}
 		return nil
 	})
+	rejecting.Store(true)
+	n.visit("/busy", "DE", "198.51.100.1", windowsChrome)
+	eventually(t, func() error {
+		var list struct{ Sinks []struct{ Dead, Waiting int } }
+		if n.get("/v1/sinks", &list); list.Sinks[0].Dead == 0 || list.Sinks[0].Waiting > 0 {
+			return fmt.Errorf("the sink has not rejected the click yet: %+v", list.Sinks)
+		}
+		return nil
+	})
+	rejecting.Store(false)
 	p.do(chromedp.Reload())
 	p.click("Try now")
 	p.waitText("requesting a certificate for go.example.com")
+
+	p.waitFor(`find.table("Sinks")[0].Actions.includes("Retry")`)
+	p.click("Pause")
+	p.waitText("Paused")
+	if got := string(n.call("GET", "/v1/sinks", "")); !strings.Contains(got, `"paused"`) {
+		t.Errorf("the sink is not paused: %s", got)
+	}
+	p.waitFor(`!find.table("Sinks")[0].Actions.includes("Retry")`) // A paused sink refuses that.
+	p.click("Resume")
+	p.click("Retry rejected")
+	p.waitFor(`find.table("Sinks")[0].Rejected === "0"`)
 }

@@ -27,6 +27,7 @@ const (
 // setUpCalls are the requests that configure the shop, each with its body.
 var setUpCalls = [][2]string{
 	{"PATCH /v1/settings", `{"public_url":"https://go.shop.example","conversions":{"default_currency":"EUR","exchange_rates":{"GBP":"1.17"}}}`},
+	{"PUT /v1/domains/go.shop.example", `{"default_target":"https://shop.example/"}`},
 	{"PUT /v1/stores/shop", `{"kind":"shopify","secret":"` + storeSecret + `"}`},
 	{"PUT /v1/partners/sandal-fan", `{"links":["creators/sandal-fan"],"coupons":["SANDALFAN10"],"commission":{"percent":"12"}}`},
 	{"PUT /v1/partners/beach-blog", `{"links":["creators/beach-blog"],"coupons":["BEACH15"],"commission":{"percent":"10","hold_days":7}}`},
@@ -55,7 +56,7 @@ var links = map[string]string{
 	"spring/sale":   `{"target":"https://shop.example/spring?cid={click_id}","tags":["spring"]}`,
 	"spring/boots":  `{"target":"https://shop.example/boots?cid={click_id}","tags":["spring"]}`,
 	"giveaway":      `{"target":"https://shop.example/giveaway?cid={click_id}","max_clicks":500,"over_target":"https://shop.example/"}`,
-	"help/*":        `{"target":"https://help.shop.example/{rest}"}`,
+	"help/*":        `{"target":"https://help.shop.example/{path}"}`,
 	"old-catalogue": `{"target":"https://shop.example/catalogue.pdf"}`,
 }
 

@@ -7,7 +7,7 @@ export const connectionLostAt = createStore(null);
 /** unauthorizedAt holds the time of the latest response that asked for a new sign-in. */
 export const unauthorizedAt = createStore(null);
 
-/** A Problem is a failed request. Its status is 0 if the node didn't respond. */
+/** A Problem is a failed request. Its status is 0 if there was no response. */
 export class Problem extends Error {
   constructor(status, body) {
     super(body.detail || body.title || `The server responded with status ${status}.`);
@@ -40,6 +40,9 @@ export function linkPath(link, action = "") {
 /** linkKey returns the query parameters that identify a link together with its slug. */
 export const linkKey = (link) => ({ domain: link.domain !== "*" && link.domain, match: link.match === "regex" && "regex" });
 
+// isUnreadable reports whether body is a file that was saved again or removed after it was chosen. Browsers refuse to read such a file.
+const isUnreadable = (body) => body instanceof File && body.slice(0, 1).arrayBuffer().then(() => false, () => true);
+
 function lostConnection(method) {
   connectionLostAt.set(connectionLostAt.get() ?? new Date());
   const outcome = method === "GET" ? "" : " Check whether the change was saved before you try again.";
@@ -61,7 +64,9 @@ export async function request(method, path, { query, body, headers: extra, signa
   try {
     response = await fetch(url(path, query), { method, headers, body, signal, credentials: "same-origin" });
   } catch (error) {
-    throw error.name === "AbortError" ? error : lostConnection(method);
+    if (error.name === "AbortError") throw error;
+    if (await isUnreadable(body)) throw new Problem(0, { detail: "The file has changed since you chose it. Choose it again." });
+    throw lostConnection(method);
   }
   const problem = response.ok ? null : await response.json().catch(() => ({}));
   // A proxy responds with 502, 503 or 504 when it can't reach the node.

@@ -27,9 +27,9 @@ const limitLabels = {
 };
 
 // Limits lists a schema's allowed values, default and limits.
-function Limits({ schema }) {
+function Limits({ schema, spec }) {
   const code = (value) => html`<code>${typeof value === "string" && value ? value : JSON.stringify(value)}</code>`;
-  const choices = (schema.enum ?? schema.items?.enum)?.filter((value) => value !== null);
+  const choices = (schema.enum ?? spec.resolve(schema.items)?.enum)?.filter((value) => value !== null);
   const limits = Object.entries(limitLabels).filter(([name]) => name in schema).map(([name, label]) => html`${label}: ${code(schema[name])}`);
   if (choices) limits.unshift(html`One of: ${join(choices.map(code), ", ")}`);
   return limits.length > 0 && html`<p class="muted">${join(limits, " · ")}</p>`;
@@ -75,7 +75,7 @@ export function Field({ name, schema = {}, description, required, place, spec })
       </dt>
       <dd>
         <${Markdown} text=${description ?? resolved.description} />
-        <${Limits} schema=${resolved} />
+        <${Limits} schema=${resolved} spec=${spec} />
         ${objects.length > 0 && html`<${NestedFields} objects=${objects} spec=${spec} />`}
       </dd>
     </div>`;
@@ -87,6 +87,6 @@ export function Schema({ schema, spec }) {
   return html`
     <p class="muted">Type: <${Type} schema=${schema} /></p>
     <${Markdown} text=${resolved.description} />
-    <${Limits} schema=${resolved} />
+    <${Limits} schema=${resolved} spec=${spec} />
     <${Fields} objects=${objectsIn(schema, spec)} spec=${spec} />`;
 }

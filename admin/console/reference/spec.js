@@ -29,7 +29,10 @@ export async function loadSpec() {
   function resolve(object) {
     if (!object?.$ref) return object;
     const { $ref, ...own } = object;
-    return { ...resolve($ref.split("/").slice(1).reduce((parent, name) => parent[name], spec)), ...own };
+    const target = resolve($ref.split("/").slice(1).reduce((parent, name) => parent[name], spec));
+    // A schema requires the fields that are listed next to its reference in addition to those of the target.
+    if (Array.isArray(own.required)) own.required = [...(target.required ?? []), ...own.required];
+    return { ...target, ...own };
   }
 
   const operations = Object.entries(spec.paths).flatMap(([path, { parameters: shared = [], ...methods }]) =>

@@ -2,6 +2,7 @@
 import { sentence } from "../lib/format.js";
 import { createContext, html, useContext, useId, useLayoutEffect, useRef, useState } from "../lib/preact.js";
 import { Notice } from "./page.js";
+import { toast } from "./toast.js";
 
 const FormContext = createContext(null);
 
@@ -21,7 +22,10 @@ export function useForm(initial) {
 
 // fieldMessage rewords a message such as "ttl: want 1s to 90d" for display below the field that it names.
 function fieldMessage(name, message) {
-  return message.startsWith(`${name}: `) ? message.slice(name.length + 2).replace(/^want /, "enter ").replace(/^(is|has|must|can't|needs) /, "this $1 ") : message;
+  const [, path, problem] = /^(\S+): (.*)$/s.exec(message) ?? [];
+  // The path of an entry in a list is needed only if the message doesn't quote the entry.
+  if (path !== name && !(path?.startsWith(name) && problem.startsWith('"'))) return message;
+  return problem.replace(/^want /, "enter ").replace("; want ", ". Enter ").replace(/^(is|has|must|can't|needs) /, "this $1 ");
 }
 
 /**
@@ -44,7 +48,12 @@ export function Form({ form, onSubmit, submit, submitKind = "primary", disabled,
       await onSubmit(form?.values);
     } catch (thrown) {
       if (thrown.status === undefined && !(thrown instanceof FieldError)) throw thrown;
-      const control = element.current && findControl(thrown.field);
+      if (!element.current) {
+        // The user has closed the dialog or left the page, and would otherwise assume success.
+        if (!thrown.unauthorized) toast(sentence(thrown.message), { tone: "bad" });
+        return;
+      }
+      const control = findControl(thrown.field);
       const name = control?.closest(".field")?.dataset.name;
       setError({ name, message: sentence(name ? fieldMessage(name, thrown.message) : thrown.message) });
       control?.closest("details")?.setAttribute("open", "");
@@ -52,6 +61,10 @@ export function Form({ form, onSubmit, submit, submitKind = "primary", disabled,
     } finally {
       setBusy(false);
     }
+  };
+  const cancel = (event) => {
+    setError(null);
+    onCancel(event);
   };
   // The browser can't point at an invalid control inside a closed section.
   const reveal = (event) => event.target.closest("details")?.setAttribute("open", "");
@@ -63,7 +76,7 @@ export function Form({ form, onSubmit, submit, submitKind = "primary", disabled,
       ${submit && html`
         <div class="form-actions">
           ${actions}
-          ${onCancel && html`<button type="button" onClick=${onCancel}>Cancel</button>`}
+          ${onCancel && html`<button type="button" onClick=${cancel}>Cancel</button>`}
           <button class=${submitKind} disabled=${disabled} aria-busy=${busy}>${submit}</button>
         </div>`}
     </form>`;

@@ -44,7 +44,7 @@ function Actions({ sink, onDone }) {
   const button = (label, run) => html`<${Button} onClick=${() => run(sink).then(onDone)}>${label}<//>`;
   if (sink.state === "detached") return button("Forget", forget);
   return html`
-    ${sink.dead + sink.conversions.dead > 0 && button("Retry rejected", retryRejected)}
+    ${sink.state !== "paused" && sink.dead + sink.conversions.dead > 0 && button("Retry rejected", retryRejected)}
     ${button("Resend…", () => openDialog((close) => html`<${RewindDialog} sink=${sink} close=${close} />`))}
     ${sink.state === "paused" ? button("Resume", () => command(sink, "resume")) : button("Pause", () => command(sink, "pause"))}`;
 }
@@ -64,11 +64,12 @@ export function Sinks({ user }) {
     ${count(sink[field])}${sink.conversions[field] > 0 && html`<div class="hint">and ${plural(sink.conversions[field], "sale")}</div>`}`;
   const columns = [
     { title: "Sink", class: "nowrap", cell: (sink) => html`<span title=${sink.url}>${sink.name}</span><div class="hint">${sink.node}</div>` },
-    { title: "Status", cell: (sink) => html`<${State} sink=${sink} />` },
-    { title: "Delivered", class: "number", cell: (sink) => count(sink.acked) },
+    { title: "Status", class: "sink-status", cell: (sink) => html`<${State} sink=${sink} />` },
+    { title: "Clicks delivered", class: "number", cell: (sink) => count(sink.acked) },
     { title: "Waiting", class: "number", cell: withSales("waiting") },
     { title: "Rejected", class: "number", cell: withSales("dead") },
-    user.can.admin && { title: "Actions", hideTitle: true, class: "actions", cell: (sink) => html`<${Actions} sink=${sink} onDone=${result.reload} />` },
+    user.can.admin && { title: "Actions", hideTitle: true, class: "actions", cell: (sink) => html`
+      <div class="row sink-actions"><${Actions} sink=${sink} onDone=${result.reload} /></div>` },
   ];
   const empty = html`<p class="empty muted">No sink is configured, so clicks stay on the nodes.</p>`;
   return html`

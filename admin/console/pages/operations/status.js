@@ -22,7 +22,8 @@ function BusiestLinks({ user }) {
     value: link.clicks,
     cells: [link.max_error > 0 ? `${count(link.clicks)}–${count(link.clicks + link.max_error)}` : count(link.clicks)],
   });
-  const total = result.data ? `${result.data.complete ? "" : "At least "}${plural(result.data.clicks, "click")}` : "Clicks";
+  const { clicks, complete } = result.data ?? {};
+  const total = complete || clicks > 0 ? `${complete ? "" : "At least "}${plural(clicks, "click")}` : "Clicks";
   return html`
     <${Card} title="Busiest links" description="${total} in the last minute, without bots.">
       <${Loaded} result=${result}>${({ links, warnings }) => html`

@@ -9,15 +9,25 @@ import { Icon } from "../../ui/icon.js";
 import { Card, Details, Loaded, Notice } from "../../ui/page.js";
 import { toast } from "../../ui/toast.js";
 import { ExternalLink } from "../../ui/values.js";
-import { Setting, Settings, SettingsCard } from "./form.js";
+import { Setting, Settings, SettingsCard, useCurrentEditor } from "./form.js";
 
 const databaseSources = { flag: "A file on this node", download: "Downloaded", bundled: "Included with Turnout" };
 
 // The API rejects the fields of another provider.
-function dropOtherProvider(body, values) {
-  const provider = JSON.parse(values["geoip.provider"]);
-  if (provider === null) body.geoip = null;
+function dropOtherProvider(body, current) {
+  const { provider } = { ...current.geoip, ...body.geoip };
+  if (!provider) body.geoip = null;
   if (provider === "db-ip") body.geoip = { ...body.geoip, account_id: null, license_key: null };
+}
+
+// ProviderSelect empties the edition and the mirror along with a change of the provider, because they don't work with another provider.
+function ProviderSelect() {
+  const { stored, values, set } = useCurrentEditor();
+  const choose = (input) => {
+    const { edition = "", url: mirror = "" } = JSON.parse(input) === stored.geoip?.provider ? stored.geoip : {};
+    set({ "geoip.provider": input, "geoip.edition": edition, "geoip.url": mirror });
+  };
+  return html`<div class="settings-columns"><${Setting} path="geoip.provider" value=${values["geoip.provider"]} onChange=${choose} /></div>`;
 }
 
 function Database({ database: { source, name, built_at: built, credit, update } }) {
@@ -44,7 +54,7 @@ function Countries({ settings }) {
       const provider = JSON.parse(values["geoip.provider"]);
       return html`
         <${Loaded} result=${database}>${(data) => html`<${Database} database=${data} />`}<//>
-        <${Settings} paths=${["geoip.provider"]} />
+        <${ProviderSelect} />
         ${provider === "maxmind" && html`<${Settings} paths=${["geoip.account_id", "geoip.license_key"]} />`}
         ${provider && html`<${Section} title="Advanced"><${Settings} paths=${["geoip.edition", "geoip.url"]} /><//>`}`;
     }}<//>`;

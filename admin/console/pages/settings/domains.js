@@ -10,6 +10,7 @@ import { toast } from "../../ui/toast.js";
 import { CertificateBadge } from "../operations/certificates.js";
 import { domainFields } from "./fields.js";
 import { Setting, Settings, SettingsCard, SettingsForm, useEditor } from "./form.js";
+import { hostName } from "./kinds.js";
 import { Rows } from "./rows.js";
 
 const domainPath = (host) => `/v1/domains/${encodeURIComponent(host)}`;
@@ -20,7 +21,7 @@ function DomainDialog({ domain, readOnly, close }) {
   const [typedHost, setHost] = useState("");
   const editor = useEditor(domainFields, domain?.settings ?? {});
   const save = async () => {
-    const host = domain?.host ?? typedHost.trim().replace(/^https?:\/\/|\/$/gi, "");
+    const host = domain?.host ?? hostName(typedHost);
     const [current, headers] = domain ? [await get(domainPath(host)), {}] : [{}, { "If-None-Match": "*" }];
     try {
       await patch(domainPath(host), editor.changes(current), { headers });
@@ -67,7 +68,7 @@ export function DomainSettings({ settings, user }) {
   };
   const remove = async ({ host }) => {
     const body = "Its links keep working, with the default settings. Its files are deleted, and its certificate is no longer renewed.";
-    if (await confirmDialog({ title: `Remove ${host}?`, body, action: "Remove domain", danger: true, run: () => del(domainPath(host)) })) result.reload();
+    if (await confirmDialog({ title: `Remove ${host === "*" ? "the settings for all domains" : host}?`, body, action: "Remove domain", danger: true, run: () => del(domainPath(host)) })) result.reload();
   };
   const https = ({ host }) => {
     const certificate = certificates.find(({ domain }) => domain === host);

@@ -1,7 +1,7 @@
 // These tables describe every setting by its path in the API, for the forms and for the history. Each entry is { label, kind, hint, initial }
 // and attributes of the control. initial is the value of a setting that the API omits while it has its default.
 import { plural } from "../../lib/format.js";
-import { choice, duration, flag, grants, list, map, networkNumbers, number, secret, text } from "./kinds.js";
+import { choice, duration, flag, grants, hosts, list, map, networkNumbers, number, secret, text } from "./kinds.js";
 
 /** signals lists the fraud signals in groups. Each is [name, label, explanation]. */
 export const signals = {
@@ -59,6 +59,9 @@ const redirectFields = {
   },
 };
 
+// spellAlertName turns "TurnoutTwoVoters" into "Two voters".
+const spellAlertName = (name) => name.replace(/^Turnout/, "").replace(/(?<=.)[A-Z](?=[a-z])/g, (letter) => ` ${letter.toLowerCase()}`);
+
 /** clusterFields describes the cluster's settings. */
 export const clusterFields = {
   public_url: { label: "Public address", kind: text, placeholder: "https://go.example.com", hint: "The domain's DNS record must point to your Turnout servers." },
@@ -70,7 +73,7 @@ export const clusterFields = {
   private_networks: { label: "Allowed private networks", kind: list, placeholder: "10.0.0.0/8, 192.168.1.0/24" },
 
   ...redirectFields,
-  allowed_target_hosts: { label: "Allowed domains", kind: list, rows: 2, placeholder: "example.com, *.example.com", hint: "Leave this empty to allow any domain." },
+  allowed_target_hosts: { label: "Allowed domains", kind: hosts, rows: 2, placeholder: "example.com, *.example.com", hint: "Leave this empty to allow any domain." },
   allowed_schemes: { label: "Allowed schemes", kind: list, hint: "Add mailto, tel or an app's scheme to link to them. http and https are always allowed." },
   check_targets: {
     label: "Check destinations",
@@ -79,7 +82,7 @@ export const clusterFields = {
     hint: "A shop or network that doesn't filter bots may count a check as a click.",
   },
 
-  "conversions.window_days": { label: "Attribution window in days", kind: number, min: 1, max: 400, hint: "How long after its click a sale is accepted." },
+  "conversions.window_days": { label: "Attribution window in days", kind: number, initial: 90, min: 1, max: 400, hint: "How long after its click a sale is accepted." },
   "conversions.add_up": {
     label: "Add up a click's sales that have no order number", kind: flag, hint: "Otherwise, each such sale replaces the click's previous one.",
   },
@@ -101,7 +104,7 @@ export const clusterFields = {
   "fraud.ban_for": { label: "Length of automatic bans", kind: duration },
   "fraud.allow": { label: "Trusted addresses", kind: list, rows: 2, placeholder: "203.0.113.7, 198.51.100.0/24", hint: "Their visits are always valid." },
   "fraud.block": { label: "Blocked addresses", kind: list, rows: 2, placeholder: "203.0.113.7, 198.51.100.0/24" },
-  "fraud.referrers": { label: "Blocked referrers", kind: list, rows: 2, placeholder: "spam.example", hint: "Their subdomains are included." },
+  "fraud.referrers": { label: "Blocked referrers", kind: hosts, rows: 2, placeholder: "spam.example", hint: "Their subdomains are included." },
   "fraud.blocked_asns": { label: "Blocked networks", kind: networkNumbers, rows: 2, placeholder: "AS64496", hint: "AS numbers. The nodes need a network database for this." },
   "fraud.datacenter_asns": { label: "Data center networks", kind: networkNumbers, rows: 2, hint: "AS numbers. The nodes need a network database for this." },
   "fraud.sub_ids": { label: "Parameters that name a traffic source", kind: list },
@@ -113,7 +116,10 @@ export const clusterFields = {
     kind: choice([["auto", "Detect from the URL"], ["slack", "Slack"], ["discord", "Discord"], ["teams", "Microsoft Teams"], ["json", "JSON"]]),
     initial: "auto",
   },
-  "alerts.mute": { label: "Muted alerts", kind: { ...list, toForm: (value) => value ?? [], fromForm: (names) => names } },
+  "alerts.mute": {
+    label: "Muted alerts",
+    kind: { toForm: (value) => value ?? [], fromForm: (names) => names, describe: (names) => list.describe(names.map(spellAlertName)) },
+  },
 
   "sso.issuer": { label: "Issuer URL", kind: text, required: true, placeholder: "https://accounts.google.com", hint: "Exactly as your provider reports it." },
   "sso.client_id": { label: "Client ID", kind: text, required: true },
@@ -140,6 +146,13 @@ export const clusterFields = {
   "acme.directory": { label: "ACME directory URL", kind: text, hint: "Leave this empty for Let's Encrypt." },
   "acme.external_account.key_id": { label: "Account key ID", kind: text, hint: "Only if the authority requires an account, as ZeroSSL does." },
   "acme.external_account.hmac_key": { label: "Account HMAC key", kind: secret },
+};
+
+/** losses describes, by path, the data that changing a setting deletes for good. Each function returns false if the change deletes nothing. */
+export const losses = {
+  history_days: (before, after) => after < before && `${after ? `Changes older than ${plural(after, "day")}` : "All changes"} are deleted from the history.`,
+  "conversions.window_days": (before, after) => after < before &&
+    `New sales are refused for clicks older than ${plural(after, "day")}, and the details that sales need from those clicks are deleted.`,
 };
 
 const inherit = (kind) => choice([[null, "Use the default"], ...kind.options]);

@@ -1,10 +1,12 @@
 // A settings form sends only the fields that the user has edited, so it never overwrites what someone else has changed in the meantime.
 import { get, patch } from "../../lib/api.js";
 import { createContext, html, useContext, useState } from "../../lib/preact.js";
+import { confirmDialog } from "../../ui/dialog.js";
 import { CheckboxField, FieldError, Form, SelectField, TextField } from "../../ui/form.js";
 import { Card } from "../../ui/page.js";
 import { toast } from "../../ui/toast.js";
-import { clusterFields } from "./fields.js";
+import { clusterFields, losses } from "./fields.js";
+import { describeDurations } from "./kinds.js";
 
 /** SettingsContext provides { settings, user, onSaved } to the cards of the page. */
 export const SettingsContext = createContext(null);
@@ -32,13 +34,17 @@ const same = (a, b) => JSON.stringify(a ?? null) === JSON.stringify(b ?? null);
 export function useEditor(fields, stored) {
   const [edits, setEdits] = useState({});
   const toForm = (path, value) => fields[path].kind.toForm(value ?? fields[path].initial);
-  const edited = Object.entries(edits).filter(([path, { input, original }]) => !same(input, toForm(path, original)));
+  const differs = ([path, { input, original }]) => !same(input, toForm(path, original));
+  const edited = Object.entries(edits).filter(differs);
   const values = {};
   for (const path of Object.keys(fields)) values[path] = path in edits ? edits[path].input : toForm(path, valueAt(stored, path));
 
   function set(inputs) {
-    const edit = (old, path, input) => ({ input, original: path in old ? old[path].original : valueAt(stored, path) });
-    setEdits((old) => ({ ...old, ...Object.fromEntries(Object.entries(inputs).map(([path, input]) => [path, edit(old, path, input)])) }));
+    setEdits((old) => {
+      const next = { ...old };
+      for (const [path, input] of Object.entries(inputs)) next[path] = { input, original: path in old ? old[path].original : valueAt(stored, path) };
+      return Object.fromEntries(Object.entries(next).filter(differs));
+    });
   }
 
   function changes(current) {
@@ -93,25 +99,47 @@ export function Setting({ path, ...overrides }) {
 /** Settings puts the controls for several settings side by side. */
 export const Settings = ({ paths }) => html`<div class="settings-columns">${paths.map((path) => html`<${Setting} key=${path} path=${path} />`)}</div>`;
 
+// confirmLosses asks before a merge patch that deletes data. The promise resolves to true if the patch may be sent.
+async function confirmLosses(body, current) {
+  const texts = Object.entries(losses).map(([path, describe]) => {
+    const { initial } = clusterFields[path];
+    return valueAt(body, path) !== undefined && describe(valueAt(current, path) ?? initial, valueAt(body, path) ?? initial);
+  }).filter(Boolean);
+  const warning = `${texts.join(" ")} Changing the setting back doesn't restore them.`;
+  return texts.length === 0 || confirmDialog({ title: "Delete older data?", body: warning, action: "Save and delete", danger: true, run() {} });
+}
+
 /**
  * SettingsCard is a group of the cluster's settings with its own Save button. Its children may be a function of the form's values.
- * adjust(body, values) may complete the merge patch before it is sent. actions are further buttons for admins.
+ * adjust(body, current) may complete the merge patch before it is sent, or throw a FieldError; current is the latest version of the settings.
+ * actions are further buttons for admins. They act on the saved settings, so they are hidden while there are edits. onCancel is called
+ * when the user discards the edits.
  */
-export function SettingsCard({ title, description, adjust, actions, children }) {
+export function SettingsCard({ title, description, adjust, actions, onCancel, children }) {
   const { settings, user, onSaved } = useContext(SettingsContext);
   const editor = useEditor(clusterFields, settings);
   const save = async () => {
-    const body = editor.changes(await get("/v1/settings"));
-    adjust?.(body, editor.values);
-    const saved = await patch("/v1/settings", body);
+    const current = await get("/v1/settings");
+    await onSaved(current); // If there is a conflict, Cancel then shows the other person's value.
+    const body = editor.changes(current);
+    adjust?.(body, current);
+    if (!(await confirmLosses(body, current))) return;
+    const saved = await patch("/v1/settings", body).catch((problem) => {
+      problem.message = describeDurations(problem.message);
+      throw problem;
+    });
     editor.reset();
     await onSaved(saved);
     toast(`${title}: saved.`);
   };
+  const cancel = () => {
+    editor.reset();
+    onCancel?.();
+  };
   return html`
     <${Card} title=${title} description=${description}>
       <${SettingsForm} editor=${editor} readOnly=${!user.can.admin} submit=${user.can.admin && "Save"} submitKind=${editor.dirty ? "primary" : ""}
-        disabled=${!editor.dirty} onSubmit=${save} onCancel=${editor.dirty && editor.reset} actions=${actions}>
+        disabled=${!editor.dirty} onSubmit=${save} onCancel=${editor.dirty && cancel} actions=${!editor.dirty && actions}>
         ${typeof children === "function" ? children(editor.values) : children}
       <//>
     <//>`;

@@ -4,8 +4,8 @@ import { signalProperties, signals } from "./fields.js";
 import { Setting, Settings, SettingsCard } from "./form.js";
 
 // The API accepts a URL for invalid visits only while they are rerouted.
-function dropUnusedTarget(body, values) {
-  if (body.fraud && JSON.parse(values["fraud.action"]) !== "reroute") body.fraud.target = null;
+function dropUnusedTarget(body, current) {
+  if (body.fraud && (body.fraud.action ?? current.fraud.action) !== "reroute") body.fraud.target = null;
 }
 
 function SignalTable({ group, policy }) {

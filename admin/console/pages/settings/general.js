@@ -1,6 +1,6 @@
 // These are the sections of the settings that have only plain fields.
 import { html, useLayoutEffect } from "../../lib/preact.js";
-import { TextField } from "../../ui/form.js";
+import { FieldError, TextField } from "../../ui/form.js";
 import { Setting, Settings, SettingsCard, useCurrentEditor } from "./form.js";
 import { Rows } from "./rows.js";
 
@@ -38,6 +38,14 @@ export function LinkSettings() {
     <//>`;
 }
 
+// A rate is relative to the main currency, so it can't stay as it is when that currency changes.
+function rejectOldRates({ conversions: changes = {} }, { conversions: current }) {
+  if (changes.default_currency === undefined || (changes.default_currency ?? "USD") === current.default_currency) return;
+  const rates = { ...current.exchange_rates, ...changes.exchange_rates };
+  const [currency] = Object.entries(current.exchange_rates ?? {}).find(([name, rate]) => rates[name] === rate) ?? [];
+  if (currency) throw new FieldError("conversions.exchange_rates", `The rate for ${currency} is still in ${current.default_currency}. Update it or remove it.`);
+}
+
 // ExchangeRates starts with an empty row for each currency in missing that has no rate yet.
 function ExchangeRates({ missing }) {
   const path = "conversions.exchange_rates";
@@ -58,7 +66,7 @@ function ExchangeRates({ missing }) {
 export function ConversionSettings({ params, user }) {
   const missing = user.can.admin ? (params.get("rates")?.match(/[A-Z]{3}/g) ?? []) : [];
   return html`
-    <${SettingsCard} title="Currencies" description="Amounts stay in their own currency. Reports use the rates to compare and sort them.">
+    <${SettingsCard} title="Currencies" description="Amounts stay in their own currency. Reports use the rates to compare and sort them." adjust=${rejectOldRates}>
       <${Settings} paths=${["conversions.default_currency"]} />
       <${ExchangeRates} missing=${[...new Set(missing)]} />
     <//>

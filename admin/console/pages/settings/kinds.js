@@ -4,6 +4,9 @@ import { count, plural } from "../../lib/format.js";
 import { describeScopes } from "../../lib/roles.js";
 import { splitList } from "../../ui/form.js";
 
+/** hostName removes the scheme and the final slash from a pasted address. */
+export const hostName = (input) => input.trim().replace(/^https?:\/\/|\/$/gi, "");
+
 /** text is a string. */
 export const text = { toForm: (value) => value ?? "", fromForm: (input) => input.trim() || null, describe: String };
 
@@ -23,6 +26,9 @@ export const list = {
   describe: (value) => value.join(", ") || "None",
 };
 
+/** hosts is an array of host names, which may be pasted as "https://example.com/". */
+export const hosts = { ...list, fromForm: (input) => list.fromForm(input).map(hostName) };
+
 /** networkNumbers is an array of autonomous system numbers, which may be typed as "AS13335". */
 export const networkNumbers = {
   ...list,
@@ -34,13 +40,23 @@ export const networkNumbers = {
 
 const units = [["d", "day", 86400], ["h", "hour", 3600], ["m", "minute", 60], ["s", "second", 1]];
 
+const unitLengths = { ms: 0.001, ...Object.fromEntries(units.map(([symbol, , length]) => [symbol, length])) };
+
+// secondsOf returns the length of a duration such as "1d12h", rounded to milliseconds.
+function secondsOf(value) {
+  const seconds = [...value.matchAll(/([\d.]+)(ms|[dhms])/g)].reduce((sum, [, n, symbol]) => sum + n * unitLengths[symbol], 0);
+  return Number(seconds.toFixed(3));
+}
+
 // describeDuration turns a duration such as "1h0m0s" into "1 hour". It returns one with fractions of a second unchanged.
 function describeDuration(value) {
-  if (!/^(\d+[dhms])+$/.test(value)) return value;
-  const seconds = units.reduce((sum, [symbol, , length]) => sum + length * (value.match(`(\\d+)${symbol}`)?.[1] ?? 0), 0);
-  const [, noun, length] = units.find((unit) => seconds % unit[2] === 0);
-  return plural(seconds / length, noun);
+  const seconds = secondsOf(value);
+  const [, noun, length] = units.find((unit) => seconds % unit[2] === 0) ?? [];
+  return noun ? plural(seconds / length, noun) : value;
 }
+
+/** describeDurations spells out the durations in a message from the API, such as "want 1m0s to 720h0m0s". */
+export const describeDurations = (message) => message.replace(/(?<= )(\d+h)?(\d+m)?\d+s\b/g, describeDuration);
 
 /** duration is a length of time, which is typed as "5 minutes" or "5m". */
 export const duration = {
@@ -48,8 +64,8 @@ export const duration = {
   fromForm(input) {
     if (!input.trim()) return null;
     const value = input.toLowerCase().replace(/(day|hour|hr|minute|min|second|sec)s?/g, (word) => word[0]).replace(/\s|,(?=\d{3})/g, "");
-    if (!/^([\d.]+(ms|[dhms]))+$/.test(value)) throw new RangeError("Enter a length of time, such as 10 minutes, 6 hours or 7 days.");
-    return value;
+    if (!/^(\d+(\.\d+)?(ms|[dhms]))+$/.test(value)) throw new RangeError("Enter a length of time, such as 10 minutes, 6 hours or 7 days.");
+    return `${secondsOf(value)}s`; // The API accepts only whole days, and no other unit next to them.
   },
   describe: describeDuration,
 };

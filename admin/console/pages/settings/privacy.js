@@ -20,10 +20,16 @@ const searches = {
 
 const clickFields = ["time", "id", "visitor", "domain", "slug", "ip", "user_agent", "referrer", "query"];
 
-function EraseDialog({ clicks, close }) {
+function EraseDialog({ clicks, onErased, close }) {
   const form = useForm({ related: true });
   const visitors = [...new Set(clicks.map((click) => click.visitor).filter(Boolean))];
-  const erase = async ({ related }) => close(await post("/v1/clicks/erase", { click_ids: clicks.map(({ id }) => id), visitors: related ? visitors : [] }));
+  // The erasure continues if the user closes this dialog, and they still need its receipt.
+  const erase = async ({ related }) => {
+    const receipt = await post("/v1/clicks/erase", { click_ids: clicks.map(({ id }) => id), visitors: related ? visitors : [] });
+    close();
+    onErased();
+    openReceipt(receipt);
+  };
   return html`
     <${Dialog} title="Erase ${plural(clicks.length, "click")}?" onClose=${close}>
       <${Form} form=${form} submit="Erase for good" submitKind="danger" onSubmit=${erase} onCancel=${close}>
@@ -46,12 +52,7 @@ function readable(query) {
 function Results({ found, onErased }) {
   const [keys, setKeys] = useState(new Set());
   const selected = found.clicks.filter(({ id }) => keys.has(id));
-  const erase = async () => {
-    const receipt = await openDialog((close) => html`<${EraseDialog} clicks=${selected} close=${close} />`);
-    if (!receipt) return;
-    onErased();
-    openReceipt(receipt);
-  };
+  const erase = () => openDialog((close) => html`<${EraseDialog} clicks=${selected} onErased=${onErased} close=${close} />`);
   const save = () => saveCSV("clicks.csv", [clickFields, ...selected.map((click) => clickFields.map((field) => click[field]))]);
   const columns = [
     { title: "Time", class: "nowrap", cell: (click) => html`<${Time} value=${click.time} />` },

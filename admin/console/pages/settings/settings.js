@@ -25,7 +25,7 @@ const sections = [
   { name: "data", label: "Data", View: DataSettings },
 ];
 
-// Section loads the settings whenever it appears. After that, it shows the response to the latest save.
+// Section loads the settings whenever it appears. After that, it shows the latest version that a save has read or written.
 function Section({ View, params, user }) {
   const result = useLoad((signal) => get("/v1/settings", {}, { signal }));
   const [saved, setSaved] = useState();

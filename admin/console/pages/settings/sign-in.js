@@ -63,5 +63,6 @@ export function SignInSettings({ settings, user, onSaved }) {
     },
   });
   const actions = settings.sso && html`<${Button} onClick=${turnOff}>Turn off<//>`;
-  return html`<${SettingsCard} title=${title} description=${description} actions=${actions}><${ProviderFields} /><//>`;
+  return html`
+    <${SettingsCard} title=${title} description=${description} actions=${actions} onCancel=${() => setSettingUp(false)}><${ProviderFields} /><//>`;
 }
