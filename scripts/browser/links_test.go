@@ -242,6 +242,9 @@ func TestLinkPage(t *testing.T) {
 	p.fill("Public address", "go.example.com")
 	p.click("Save")
 	p.waitText("go.example.com/go/summer")
+	p.run(`navigator.clipboard.writeText = async (text) => { globalThis.copied = text; }`)
+	p.click("Copy link")
+	p.waitFor(`globalThis.copied === "https://go.example.com/go/summer"`)
 	p.checkAccessibility("link")
 	p.click("QR code")
 	if got := p.scanQRCode(); got != "https://go.example.com/go/summer" {

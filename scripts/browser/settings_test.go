@@ -222,7 +222,10 @@ func TestSettings(t *testing.T) {
 	}
 	p.fill("Mute an alert", "The cluster has two voters")
 	save("Muted alerts")
-	want("alerts.mute", `["TurnoutTwoVoters"]`)
+	p.click("Remove")
+	p.click("Remove webhook")
+	p.waitGone("Send a test message")
+	want("alerts", `{"format":"slack","mute":["TurnoutTwoVoters"]}`)
 
 	n.call("PUT", "/v1/domains/go.example.com", `{"files":{"robots.txt":"User-agent: *",".well-known/x":`+quoted(xssPayload)+`}}`)
 	p.visit("settings?section=domains")
@@ -241,6 +244,9 @@ func TestSettings(t *testing.T) {
 	if got, want := n.setting("/v1/domains/go.example.com", "files"), `{".well-known/x":`+quoted(xssPayload)+`}`; got != want {
 		t.Errorf("the files are %s, want %s", got, want)
 	}
+	p.click("Remove shop.example")
+	p.click("Remove domain")
+	p.waitFor(`find.table("Domains").map((row) => row.Domain).join() === "go.example.com"`)
 	p.click("Another authority")
 	p.fill("Account key ID", "key-1")
 	p.fill("Account HMAC key", strings.Repeat("a2V5", 11))

@@ -54,6 +54,13 @@ func TestSingleSignOn(t *testing.T) {
 	}
 	p.click("Sign out")
 	p.waitText("Sign in with Example ID")
+
+	p.signIn(n)
+	p.visit("settings?section=sign-in")
+	p.click("Turn off")
+	p.waitText("Turn off single sign-on?")
+	p.click("Turn off")
+	p.waitText("Single sign-on is off.")
 }
 
 // TestInvitation invites a person with access to one tag, follows their link, and revokes it.
