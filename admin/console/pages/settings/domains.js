@@ -68,7 +68,8 @@ export function DomainSettings({ settings, user }) {
   };
   const remove = async ({ host }) => {
     const body = "Its links keep working, with the default settings. Its files are deleted, and its certificate is no longer renewed.";
-    if (await confirmDialog({ title: `Remove ${host === "*" ? "the settings for all domains" : host}?`, body, action: "Remove domain", danger: true, run: () => del(domainPath(host)) })) result.reload();
+    const title = `Remove ${host === "*" ? "the settings for all domains" : host}?`;
+    if (await confirmDialog({ title, body, action: "Remove domain", danger: true, run: () => del(domainPath(host)) })) result.reload();
   };
   const https = ({ host }) => {
     const certificate = certificates.find(({ domain }) => domain === host);
