@@ -41,7 +41,7 @@ func (h *Handler) bookByHand(ctx context.Context, m api.ManualConversion) (err e
 		return err
 	}
 	c.Status, c.Payout, c.Currency = m.Status, m.Payout, m.Currency
-	c.Source, c.Author, c.DefaultCurrency = conversions.SourceManual, m.Author, false
+	c.Source, c.Author, c.Reason, c.DefaultCurrency = conversions.SourceManual, m.Author, m.Reason, false
 	if m.Refund != "" {
 		c.Status, c.Payout, c.Refund, c.RefundID = conversions.Rejected, m.Refund, true, m.RefundID
 	}

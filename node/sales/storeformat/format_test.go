@@ -57,6 +57,7 @@ func summary(e Event, err error) string {
 	s, p := e.Snapshot, e.Payment
 	add(s.Number != "", s.Number)
 	add(s.Status != 0, s.Status, s.Revenue, s.Currency)
+	add(s.Reason != 0, s.Reason)
 	add(s.Total != "", "of", s.Total)
 	add(p.ID != "", "payment", p.ID)
 	add(p.Refunded != "", "refunded", p.Refunded, "of", p.Charged, p.Currency)
@@ -157,7 +158,12 @@ var parseCases = map[string][]parseCase{
 			shopifyID + "sale 50.00 USD"},
 		{"a failed refund", "orders/updated", shopifyHundred + `"refunds":[{"transactions":[{"kind":"refund","status":"failure","amount":"30.00"}]}]}`, shopifyID + "sale 100.00 USD"},
 		{"a pending payment", "orders/create", shopifyHundred + `"financial_status":"pending","test":true}`, shopifyID + "lead 100.00 USD test"},
-		{"a cancellation", "orders/cancelled", shopifyHundred + `"cancelled_at":"2026-12-20T01:00:00-05:00"}`, shopifyID + "rejected 100.00 USD"},
+		{"a cancellation", "orders/cancelled", shopifyHundred + `"cancelled_at":"2026-12-20T01:00:00-05:00"}`, shopifyID + "rejected 100.00 USD canceled"},
+		{"a full refund", "orders/updated", shopifyHundred + `"financial_status":"refunded","current_subtotal_price":"0.00","refunds":[` + refundOf("120.00", returnedItem) + `]}`,
+			shopifyID + "rejected 100.00 USD refunded"},
+		{"a full refund with included tax", "orders/updated", shopifyBase + `"financial_status":"refunded","taxes_included":true,"subtotal_price":"119.00","total_tax":"19.00",
+			"current_subtotal_price":"0.00","current_total_tax":"0.00"}`, shopifyID + "rejected 100.00 USD refunded"},
+		{"an expired payment", "orders/updated", shopifyHundred + `"financial_status":"expired"}`, shopifyID + "rejected 100.00 USD payment_failed"},
 		{"a renewal", "orders/paid", shopifyHundred + `"source_name":"subscription_contract_checkout_one","customer":{"id":77}}`, shopifyID + "sale 100.00 USD renewal"},
 		{"a lost dispute", "disputes/update", `{"order_id":5,"status":"lost"}`, "5 payment 5 lost"},
 		{"another topic", "customers/create", `<xml/>`, "ignored: " + unusedType},
@@ -170,9 +176,9 @@ var parseCases = map[string][]parseCase{
 			"meta_data":[{"key":"a","value":[]},{"key":"_wc_order_attribution_session_entry","value":"https:\/\/shop.example\/?cid=CLICK"}]}`, "42 sale 100.00 EUR click [mia10]"},
 		{"refunds", "order.updated", wooBase + `"status":"completed","refunds":[{"total":"-10.00"},{"total":"-0.01"}]}`, "42 sale 91.66 EUR"},
 		{"half a cent", "order.updated", wooBase + `"status":"completed","refunds":[{"total":"-0.03"}]}`, "42 sale 99.98 EUR"},
-		{"a full refund", "order.updated", wooBase + `"status":"completed","refunds":[{"total":"-120.00"}]}`, "42 rejected 0.00 EUR"},
+		{"a full refund", "order.updated", wooBase + `"status":"completed","refunds":[{"total":"-120.00"}]}`, "42 rejected 100.00 EUR refunded"},
 		{"a bank transfer", "order.created", wooBase + `"status":"on-hold"}`, "42 lead 100.00 EUR"},
-		{"a failed payment", "order.updated", wooBase + `"status":"failed"}`, "42 rejected 100.00 EUR"},
+		{"a failed payment", "order.updated", wooBase + `"status":"failed"}`, "42 rejected 100.00 EUR payment_failed"},
 		{"a custom status", "order.updated", wooBase + `"status":"shipped","date_paid_gmt":"2026-12-20T10:00:00","number":"W-42"}`, "42 W-42 sale 100.00 EUR"},
 		{"a sandbox", "order.updated", wooBase + `"status":"completed","meta_data":[{"key":"_ppcp_paypal_payment_mode","value":"sandbox"}]}`, "42 sale 100.00 EUR test"},
 		{"a renewal", "order.updated", wooBase + `"status":"completed","meta_data":[{"key":"_subscription_renewal","value":"77"}]}`, "42 sale 100.00 EUR renewal"},

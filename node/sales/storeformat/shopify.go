@@ -140,18 +140,33 @@ func parseShopify(r *Request, e *Event) error {
 		e.addCoupons(d.Code)
 	}
 	a := newAmountReader(cmp.Or(o.CurrentSubtotalSet.Shop.Currency, o.SubtotalSet.Shop.Currency, o.Currency))
-	e.Snapshot = stores.Snapshot{Rank: o.UpdatedAt.rank(), Status: o.status(), Revenue: o.revenue(a), Currency: a.currency, Number: string(o.Name)}
+	status, reason := o.status()
+	if status == conversions.Rejected {
+		o.dropRefunds()
+	}
+	e.Snapshot = stores.Snapshot{Rank: o.UpdatedAt.rank(), Status: status, Reason: reason, Revenue: o.revenue(a), Currency: a.currency, Number: string(o.Name)}
 	return a.err
 }
 
-func (o *shopifyOrder) status() conversions.Status {
+func (o *shopifyOrder) status() (conversions.Status, conversions.Reason) {
 	switch status := o.FinancialStatus; {
-	case o.CancelledAt != "" || status == "refunded" || status == "voided" || status == "expired":
-		return conversions.Rejected
+	case o.CancelledAt != "" || status == "voided":
+		return conversions.Rejected, conversions.ReasonCanceled
+	case status == "refunded":
+		return conversions.Rejected, conversions.ReasonRefunded
+	case status == "expired":
+		return conversions.Rejected, conversions.ReasonPaymentFailed
 	case status == "paid" || status == "partially_refunded":
-		return conversions.Sale
+		return conversions.Sale, 0
 	}
-	return conversions.Lead
+	return conversions.Lead, 0
+}
+
+// dropRefunds resets the amounts of o to those before any returns and refunds, as far as o has them.
+func (o *shopifyOrder) dropRefunds() {
+	if o.Refunds = nil; o.SubtotalSet.inShop(o.Subtotal) != "" {
+		o.CurrentSubtotal, o.CurrentSubtotalSet, o.CurrentTax, o.CurrentTaxSet = o.Subtotal, o.SubtotalSet, o.Tax, o.TaxSet
+	}
 }
 
 // shopifyRefunds holds the sums of an order's refunds.

@@ -110,26 +110,35 @@ func (o *wooOrder) describe(e *Event) error {
 		refunded = refunded.Add(a.required("refunds.total", refund.Total).Abs())
 	}
 	revenue := total.Sub(a.optional("total_tax", o.Tax)).Sub(a.optional("shipping_total", o.Shipping))
-	e.Snapshot = stores.Snapshot{
-		Rank: cmp.Or(o.Modified, o.ModifiedLocally).rank(), Status: o.status(), Revenue: a.reduced(revenue, refunded, total), Currency: a.currency, Number: string(o.Number),
+	status, reason := o.status()
+	if status != conversions.Rejected && refunded.IsPositive() && refunded.Cmp(total) >= 0 {
+		status, reason = conversions.Rejected, conversions.ReasonRefunded
 	}
-	if refunded.IsPositive() && refunded.Cmp(total) >= 0 {
-		e.Snapshot.Status = conversions.Rejected
+	if status == conversions.Rejected {
+		refunded = money.Decimal{} // See [stores.Snapshot.Revenue].
+	}
+	e.Snapshot = stores.Snapshot{
+		Rank: cmp.Or(o.Modified, o.ModifiedLocally).rank(), Status: status, Reason: reason, Revenue: a.reduced(revenue, refunded, total), Currency: a.currency,
+		Number: string(o.Number),
 	}
 	return a.err
 }
 
-func (o *wooOrder) status() conversions.Status {
+func (o *wooOrder) status() (conversions.Status, conversions.Reason) {
 	switch o.Status {
-	case "cancelled", "refunded", "failed":
-		return conversions.Rejected
+	case "cancelled":
+		return conversions.Rejected, conversions.ReasonCanceled
+	case "refunded":
+		return conversions.Rejected, conversions.ReasonRefunded
+	case "failed":
+		return conversions.Rejected, conversions.ReasonPaymentFailed
 	case "processing", "completed":
-		return conversions.Sale
+		return conversions.Sale, 0
 	case "pending", "on-hold":
-		return conversions.Lead
+		return conversions.Lead, 0
 	}
 	if o.Paid != "" { // Extensions add statuses such as "shipped".
-		return conversions.Sale
+		return conversions.Sale, 0
 	}
-	return conversions.Lead
+	return conversions.Lead, 0
 }

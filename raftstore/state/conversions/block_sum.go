@@ -36,6 +36,21 @@ func (g *Group) Link() uint64 { return g.link }
 // Click returns how much is known about the click.
 func (g *Group) Click() ClickState { return g.click() }
 
+// HasClick reports whether the conversions have a click. Others came by a coupon, or were added by hand.
+func (g *Group) HasClick() bool { return g.flags&flagNoClick == 0 }
+
+// ByCoupon reports whether the conversions were credited for a coupon. If they also have a click, it is
+// not their partner's.
+func (g *Group) ByCoupon() bool {
+	return g.flags&flagByCoupon != 0 || !g.HasClick() && g.flags&flagOrder != 0
+}
+
+// Renewal reports whether the conversions renew a subscription.
+func (g *Group) Renewal() bool { return g.flags&flagRenewal != 0 }
+
+// Invalid reports whether the click's fraud verdict was "invalid".
+func (g *Group) Invalid() bool { return g.flags&flagInvalid != 0 }
+
 // Tags returns the tags that the link had at the time of the conversion.
 func (g *Group) Tags() []string { return decodeStrings(g.tags) }
 
@@ -48,7 +63,7 @@ func (g *Group) HideClick(v *Viewer, dimensions []string) {
 	if v.SeesClick(g.flags&flagByCoupon != 0) {
 		return
 	}
-	g.link, g.tags = 0, nil
+	g.link, g.tags, g.flags = 0, nil, g.flags|flagNoClick
 	for i, name := range dimensions {
 		if name != PartnerDimension {
 			g.Values[i] = nil

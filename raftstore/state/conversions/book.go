@@ -35,7 +35,8 @@ type Details struct {
 	// NewTxIDName is true if TxID was sent under a name that the first release ignored, such as
 	// order_id. An earlier version of the conversion may then be stored without a transaction ID.
 	NewTxIDName bool
-	Withdrawn   bool // see [EntryVersion]; Status must be Rejected
+	Withdrawn   bool   // see [EntryVersion]; Status must be Rejected
+	Reason      Reason // why a person has rejected the conversion, or 0; Status must be Rejected
 }
 
 // Credit assigns a new conversion that has no click to a partner and a link. partner may be empty, and l
@@ -57,8 +58,10 @@ func (c *Conversion) validateDetails() error {
 		return fmt.Errorf("there are more than %d other IDs, or one is longer than %d bytes or is not text", MaxAliases, MaxTxID)
 	case len(c.Tags) > link.MaxTags || slices.ContainsFunc(c.Tags, func(tag string) bool { return len(tag) > record.MaxName }):
 		return errors.New("tags are too many or too long")
-	case (c.Refund || c.Withdrawn) && c.Status != Rejected:
-		return fmt.Errorf("a refund or withdrawal has the status %v", c.Status)
+	case !c.Reason.Valid():
+		return fmt.Errorf("reason %d is unknown", c.Reason)
+	case (c.Refund || c.Withdrawn || c.Reason != 0) && c.Status != Rejected:
+		return fmt.Errorf("a refund, withdrawal or rejection has the status %v", c.Status)
 	}
 	return nil
 }
@@ -68,6 +71,9 @@ func (c *Conversion) entryVersion() EntryVersion {
 	v := EntryVersion{
 		Version: Version{Status: c.Status, Payout: c.Payout, Currency: c.Currency},
 		Time:    c.Reported, Source: c.Source, Author: c.Author, Import: c.Import, Withdrawn: c.Withdrawn,
+	}
+	if c.Reason != 0 {
+		v.Rejection = Rejection{Reason: c.Reason, Revenue: "0"}
 	}
 	if c.Refund && !c.Payout.IsZero() {
 		v.Refund, v.RefundID = c.Payout, c.RefundID
@@ -83,13 +89,17 @@ const (
 	detailWithdrawn
 	detailAttribution
 	detailLink
+	detailReason
 	detailFlagsEnd
 )
 
 func (v *Details) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(v.Source)|flagIf(v.Refund, detailRefund)|flagIf(v.DefaultCurrency, detailDefaultCurrency)|
 		flagIf(v.NewTxIDName, detailNewTxIDName)|flagIf(v.Withdrawn, detailWithdrawn)|flagIf(v.attribution.Click != ClickUnknown, detailAttribution)|
-		flagIf(v.link != 0, detailLink))
+		flagIf(v.link != 0, detailLink)|flagIf(v.Reason != 0, detailReason))
+	if v.Reason != 0 {
+		dst = append(dst, byte(v.Reason))
+	}
 	if v.link != 0 {
 		dst = binary.AppendUvarint(dst, v.link)
 	}
@@ -103,6 +113,10 @@ func (v *Details) append(dst []byte) []byte {
 // details reads the Details of c.
 func (d *decoder) details(c *Conversion) {
 	flags := d.Uvarint("flags")
+	var reason Reason
+	if flags&detailReason != 0 {
+		reason = readReason(d.Decoder)
+	}
 	var number uint64
 	if flags&detailLink != 0 {
 		if number = d.Uvarint("link number"); number == 0 {
@@ -116,7 +130,7 @@ func (d *decoder) details(c *Conversion) {
 		attribution = h.attribution(d.Decoder)
 	}
 	c.Details = Details{
-		attribution: attribution, link: number,
+		attribution: attribution, link: number, Reason: reason,
 		Source: Source(flags & 3), Refund: flags&detailRefund != 0, DefaultCurrency: flags&detailDefaultCurrency != 0,
 		NewTxIDName: flags&detailNewTxIDName != 0, Withdrawn: flags&detailWithdrawn != 0,
 		Author: d.String("author"), Import: d.Uvarint("import"),

@@ -145,6 +145,7 @@ type EntryVersion struct {
 	// Corrections lists the amounts that were subtracted from Payout by an import, or because their
 	// refunds arrived before the sale.
 	Corrections []Correction
+	Rejection   Rejection // zero unless a reason was reported; see [EntryVersion.Reason]
 
 	// Commission is what the partner earns as of this version, or "" for nothing. It is calculated
 	// when the entry is stored.
@@ -197,7 +198,7 @@ func (e *Entry) Next(c *Conversion) (EntryVersion, Outcome) {
 	case reduces && v.Refund.Compare(current.Payout) < 0:
 		v.Version = Version{Status: current.Status, Payout: current.Payout.Sub(v.Refund), Currency: current.Currency}
 		return v, Booked
-	case current.Equal(&v.Version) && current.Withdrawn == v.Withdrawn:
+	case current.Equal(&v.Version) && current.Withdrawn == v.Withdrawn && (c.Reason == 0 || c.Reason == current.Reason()):
 		return v, Duplicate
 	case c.Source == SourceManual || v.Status == Rejected:
 		return v, Booked

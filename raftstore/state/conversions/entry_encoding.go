@@ -34,6 +34,8 @@ const (
 	flagCommission
 	flagOrder
 	flagByCoupon
+	flagNoClick // the click ID is a placeholder
+	flagRenewal
 	headFlagsEnd
 )
 
@@ -45,6 +47,7 @@ const (
 	flagConfirmed
 	flagEarns
 	flagFromStore // the Source is SourceStore, which doesn't fit in two bits
+	flagRejection // the details have a Rejection before the corrections
 	versionFlagsEnd
 )
 
@@ -85,7 +88,9 @@ func (h *head) read(d *record.Decoder) {
 func (h *head) click() ClickState { return ClickState(h.flags & 3) }
 
 // clickFlags returns the flags by which postings are grouped.
-func (h *head) clickFlags() uint64 { return h.flags & (3 | flagByCoupon) }
+func (h *head) clickFlags() uint64 {
+	return h.flags & (3 | flagInvalid | flagOrder | flagByCoupon | flagNoClick | flagRenewal)
+}
 
 func (h *head) state() Status { return Status(h.flags >> 2 & 3) }
 
@@ -253,9 +258,11 @@ func (v *packedVersion) state() Status {
 }
 
 func (v *EntryVersion) append(dst []byte, id EntryID) []byte {
-	hasDetails := v.Author != "" || v.Import != 0 || v.Refund != "" || v.RefundID != "" || len(v.Corrections) > 0
+	rejected := v.Rejection.Reason != 0
+	hasDetails := rejected || v.Author != "" || v.Import != 0 || v.Refund != "" || v.RefundID != "" || len(v.Corrections) > 0
 	dst = binary.AppendUvarint(dst, uint64(v.Status)|uint64(v.Source&3)<<2|flagIf(v.Source == SourceStore, flagFromStore)|flagIf(v.Estimated, flagEstimated)|
-		flagIf(v.Withdrawn, flagWithdrawn)|flagIf(hasDetails, flagDetails)|flagIf(v.Confirmed, flagConfirmed)|flagIf(v.Commission != "", flagEarns))
+		flagIf(v.Withdrawn, flagWithdrawn)|flagIf(hasDetails, flagDetails)|flagIf(v.Confirmed, flagConfirmed)|flagIf(v.Commission != "", flagEarns)|
+		flagIf(rejected, flagRejection))
 	dst = binary.AppendUvarint(dst, uint64(max(v.Time.UnixMicro()-id.micros(), 0)))
 	if dst = binary.AppendUvarint(appendAmount(dst, v.Payout, v.Currency), v.Seq); v.Commission != "" {
 		dst = appendAmount(dst, v.Commission, v.CommissionCurrency)
@@ -265,6 +272,9 @@ func (v *EntryVersion) append(dst []byte, id EntryID) []byte {
 	}
 	details := binary.AppendUvarint(record.AppendString(nil, v.Author), v.Import)
 	details = record.AppendString(record.AppendString(details, string(v.Refund)), v.RefundID)
+	if rejected {
+		details = record.AppendString(append(details, byte(v.Rejection.Reason)), string(v.Rejection.Revenue))
+	}
 	if len(v.Corrections) > 0 {
 		details = appendCorrections(details, v.Corrections)
 	}
@@ -289,6 +299,9 @@ func (v *packedVersion) unpack(id EntryID) (EntryVersion, error) {
 	d := record.Decode(v.details)
 	full.Author, full.Import = d.String("author"), d.Uvarint("import")
 	full.Refund, full.RefundID = money.Amount(d.String("refund")), d.String("refund id")
+	if v.flags&flagRejection != 0 {
+		full.Rejection = readRejection(&d)
+	}
 	if len(d.Rest()) > 0 {
 		full.Corrections = readCorrections(&d)
 	}
@@ -297,7 +310,8 @@ func (v *packedVersion) unpack(id EntryID) (EntryVersion, error) {
 
 func (e *Entry) append(dst []byte) []byte {
 	flags := uint64(e.Current().state())<<2 | flagIf(e.Erased, flagErased) | flagIf(e.carried, flagCarried) |
-		flagIf(e.Commission != nil || !e.FirstOrder.IsZero(), flagCommission) | flagIf(e.Order.Store != "", flagOrder)
+		flagIf(e.Commission != nil || !e.FirstOrder.IsZero(), flagCommission) | flagIf(e.Order.Store != "", flagOrder) |
+		flagIf(IsCouponID(e.ClickID), flagNoClick) | flagIf(!e.FirstOrder.IsZero(), flagRenewal)
 	dst = appendHead(dst, flags, e.Link, e.Tags, &e.Attribution)
 	versions := make([]byte, 0, 128)
 	for i := range e.Versions {

@@ -1,6 +1,7 @@
 package conversions
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"slices"
@@ -36,6 +37,40 @@ func EraseClicks(tx *replicated.Tx, clickIDs []string, personal func(Dimension) 
 		entries += len(list)
 	}
 	return entries, l.flush()
+}
+
+// EntriesOfClick is like [Conversions.ConversionsOfClick], for use while a command is applied.
+func EntriesOfClick(tx *replicated.Tx, clickID string) ([]Entry, error) {
+	return viewLedger(tx.Bolt).entriesOfClick(clickID)
+}
+
+// maxErasureChecks limits the entries that [OrderTx.IsErased] reads, because a click can have any number.
+// An erasure marks all entries that exist at the time. The limit affects how commands are applied, so it
+// must never change.
+const maxErasureChecks = 32
+
+// IsErased reports whether a click was erased after it had a conversion.
+func (t *OrderTx) IsErased(clickID string) (bool, error) {
+	l, prefix := t.c.ledger, versionKey(clickID, "")
+	c := l.versions.Cursor()
+	k, v := c.Seek(prefix)
+	for range maxErasureChecks {
+		if !bytes.HasPrefix(k, prefix) {
+			break
+		}
+		stored, err := unsealStoredVersion(k, v)
+		if err != nil {
+			return false, err
+		}
+		if value := l.entries.Get(stored.entry[:]); value != nil {
+			var p packedEntry
+			if err := p.unseal(stored.entry[:], value); err != nil || p.flags&flagErased != 0 {
+				return err == nil, err
+			}
+		}
+		k, v = c.Next()
+	}
+	return false, nil
 }
 
 // Fingerprint returns a hash of the link and dimensions of c, by which [EraseCarryovers] selects

@@ -78,6 +78,7 @@ type OrderReport struct {
 	Attribution   Attribution // of the click; zero if it was not looked up or not found
 	CouponPartner string      // gets the order if the click has no partner
 	FirstOrder    time.Time   // see [Entry]
+	Rejection     Rejection   // zero unless the order is rejected
 	// Repeated is true if the same status and amount were reported before. They then don't replace a
 	// correction that was made since.
 	Repeated bool
@@ -134,10 +135,14 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 	edited := e.addAliases([]string{r.Order.Number}) || e.Order != r.Order || !e.FirstOrder.Equal(r.FirstOrder)
 	e.Order, e.FirstOrder = r.Order, r.FirstOrder
 	v := r.entryVersion()
-	if prev != nil {
+	if v.Rejection = r.Rejection; prev != nil {
 		current := e.Current()
 		rejectedByHand := current.Source == SourceManual && current.Status == Rejected
 		if r.Repeated || !current.Withdrawn && (current.Equal(&v.Version) || rejectedByHand) {
+			// A refunded order may be canceled afterwards, which is no new version.
+			if current.Source == SourceStore && current.state() == Rejected && v.Status == Rejected && current.Rejection != v.Rejection {
+				current.Rejection, edited = v.Rejection, true
+			}
 			if edited {
 				err = t.c.ledger.store(old, e, prev)
 			}
@@ -150,7 +155,8 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 	return e, true, t.addVersion(&r.Conversion, v, prev, old, e)
 }
 
-// Withdraw takes back the conversion of an order that turned out to belong to another click.
+// Withdraw takes back the conversion of an order that turned out to belong to another click, or to
+// be a duplicate.
 func (t *OrderTx) Withdraw(clickID, txID string, at time.Time) error {
 	c := Conversion{ClickID: clickID, TxID: txID, Status: Rejected, Payout: "0", Reported: at, Details: Details{Withdrawn: true}}
 	prev, old, e, err := t.edit(&c)

@@ -13,6 +13,8 @@
 // merge, the order's status and revenue are computed from the records. If they differ from the
 // previous result, they become a new version of the order's conversion.
 //
+// One purchase can have two orders, a checkout and an invoice, of which only one is booked; see checkout.go.
+//
 // Orders without a credit are recorded too, because a later event may supply one. No record has a
 // buyer's name, address or email, or the dimensions of a click. All records expire; see prune.go.
 package stores

@@ -76,8 +76,17 @@ func (m *merger) mergeOrder() error {
 	if u.Payment.ID != "" {
 		o.payments = addLinked(o.payments, u.Payment.ID)
 	}
-	if u.Subscription != "" && u.Role == RoleParent {
-		o.parentOf = addLinked(o.parentOf, u.Subscription)
+	// Stores keep sending an order after its buyer was erased, which must not link the buyer again.
+	subscription := u.Subscription
+	if subscription != "" || len(o.parentOf) > 0 {
+		if erased, err := m.isErased(&o); err != nil {
+			return err
+		} else if erased {
+			subscription, o.parentOf = "", nil
+		}
+	}
+	if subscription != "" && u.Role == RoleParent {
+		o.parentOf = addLinked(o.parentOf, subscription)
 	}
 	o.renewal = o.renewal || u.Role == RoleRenewal
 	if u.Order != "" {
@@ -90,10 +99,10 @@ func (m *merger) mergeOrder() error {
 			return err
 		}
 	}
-	if u.Subscription == "" || u.Role == RoleParent {
+	if subscription == "" || u.Role == RoleParent {
 		return nil
 	}
-	return m.mergeSubscription(u.Subscription, u.Role, &o)
+	return m.mergeSubscription(subscription, u.Role, &o)
 }
 
 // mergeSubscription offers the credit of o, the update's order, to a subscription. It passes the
@@ -107,6 +116,9 @@ func (m *merger) mergeSubscription(id string, role Role, o *order) error {
 	key := m.key(keySubscription, id)
 	if _, err := m.get(key, &s); err != nil {
 		return err
+	}
+	if member && !o.inherited.IsZero() && !slices.Contains(s.members, m.update.Order) {
+		return nil // The subscription that o inherited from has been erased.
 	}
 	oldClick, oldRenewal := s.clickID, s.firstRenewal
 	changed := s.offer(&o.own, o.placed)
@@ -176,18 +188,22 @@ func (m *merger) mergePayment() error {
 // settle computes the result of an order, and books it if it has changed.
 func (m *merger) settle(id string) (Result, error) {
 	var o order
-	key := m.key(keyOrder, id)
-	if found, err := m.get(key, &o); !found || err != nil {
+	if found, err := m.get(m.key(keyOrder, id), &o); !found || err != nil {
 		return Result{Outcome: Uncredited, Order: id}, err // The record had no credit, and has expired.
 	}
+	kept, err := m.deduplicate(id, &o)
+	if err != nil {
+		return Result{}, err
+	}
+	id, o = kept.id, kept.order
 	credit := o.credit()
 	r := Result{Order: id, Number: o.snapshot.Number, ClickID: credit.Click.ID, Coupon: credit.Coupon, Renewal: o.renewal}
 	if o.snapshot.Status == 0 {
 		r.Outcome = Incomplete
 		return r, nil
 	}
-	var err error
-	if r.Version, err = m.compute(&o); err != nil {
+	var reason conversions.Reason
+	if r.Version, reason, err = m.compute(&o); err != nil {
 		return r, err
 	}
 	// An old order that is edited or shipped after the store was connected is not a new sale.
@@ -195,25 +211,26 @@ func (m *merger) settle(id string) (Result, error) {
 		r.Outcome = TooOld
 		return r, nil
 	}
-	if err := m.book(&o, &r); err != nil {
+	if err := m.book(&o, &r, reason); err != nil {
 		return r, err
 	}
-	return r, m.put(key, &o)
+	return r, m.put(m.key(keyOrder, id), &o)
 }
 
-// compute returns the status and revenue of o, after the refunds and disputes of its payments.
-func (m *merger) compute(o *order) (conversions.Version, error) {
+// compute returns the status and revenue of o, after the refunds and disputes of its payments. If the
+// order is rejected, compute also returns why.
+func (m *merger) compute(o *order) (conversions.Version, conversions.Reason, error) {
 	s := &o.snapshot
-	status, total := s.Status, s.Total.Decimal()
+	status, reason, total := s.Status, s.Reason, s.Total.Decimal()
 	var refunded money.Decimal
 	for _, id := range o.payments {
 		var p payment
 		if _, err := m.get(m.key(keyPayment, id), &p); err != nil {
-			return conversions.Version{}, err
+			return conversions.Version{}, 0, err
 		}
 		switch {
 		case p.Lost:
-			status = conversions.Rejected
+			status, reason = conversions.Rejected, conversions.ReasonDisputed
 		case p.Currency == s.Currency:
 			refunded = refunded.Add(p.Refunded.Decimal())
 		case !p.Charged.IsZero(): // The buyer paid in another currency, so only the fraction is known.
@@ -223,27 +240,28 @@ func (m *merger) compute(o *order) (conversions.Version, error) {
 	revenue := s.Revenue.Decimal()
 	scale := int32(money.Scale(revenue))
 	switch {
-	case status == conversions.Rejected || refunded.IsPositive() && refunded.Cmp(total) >= 0:
-		status, revenue = conversions.Rejected, money.Decimal{}
+	case status == conversions.Rejected:
+		revenue = money.Decimal{}
+	case refunded.IsPositive() && refunded.Cmp(total) >= 0:
+		status, reason, revenue = conversions.Rejected, conversions.ReasonRefunded, money.Decimal{}
 	case refunded.IsPositive():
 		revenue = revenue.Mul(total.Sub(refunded)).DivRound(total, scale)
 	}
-	return conversions.Version{Status: status, Payout: money.Amount(revenue.StringFixed(scale)), Currency: s.Currency}, nil
+	return conversions.Version{Status: status, Payout: money.Amount(revenue.StringFixed(scale)), Currency: s.Currency}, reason, nil
 }
 
 // book enters r.Version into the ledger, and completes r. If the order's credit has moved to another
 // click, book first withdraws the conversion of the previous click.
-func (m *merger) book(o *order, r *Result) error {
+func (m *merger) book(o *order, r *Result, reason conversions.Reason) error {
 	credit, u := o.credit(), m.update
 	click := credit.Click
 	if click.ID == "" && credit.Coupon != "" {
 		click = Click{ID: conversions.CouponID(m.store.Name, r.Order), Time: u.Received}
 	}
 	if o.clickID != "" && o.clickID != click.ID {
-		if err := m.ledger.Withdraw(o.clickID, o.txID, u.Received); err != nil {
+		if err := m.withdraw(o); err != nil {
 			return err
 		}
-		o.clickID, o.txID, o.booked = "", "", conversions.Version{}
 	}
 	if click.ID == "" {
 		r.Outcome = Uncredited
@@ -256,6 +274,9 @@ func (m *merger) book(o *order, r *Result) error {
 		Repeated:      o.booked.Equal(&r.Version),
 	}
 	report.Reported = u.Received
+	if reason != 0 {
+		report.Rejection = conversions.Rejection{Reason: reason, Revenue: cmp.Or(o.snapshot.Revenue, "0")}
+	}
 	if click.ID == u.Credit.Click.ID {
 		report.Attribution = u.Attribution
 	}

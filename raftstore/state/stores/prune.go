@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
-
-	"turnout/raftstore/state/replicated"
 )
 
 const day = 24 * time.Hour
@@ -126,25 +124,6 @@ func (r *Registry) PruneOrders(ctx context.Context) error {
 			return err
 		}
 		previous = due
-	}
-	return nil
-}
-
-// EraseClicks deletes the subscriptions that are credited to the given clicks, because their keys link
-// a click to a customer of a store. It must be called while a command is applied.
-func EraseClicks(tx *replicated.Tx, clickIDs []string) error {
-	t := beginRecords(tx, time.Time{})
-	for _, id := range clickIDs {
-		prefix := clickKey(id, nil)
-		for k, _ := t.bucket.Cursor().Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = t.bucket.Cursor().Seek(prefix) {
-			k = bytes.Clone(k) // Delete can move the underlying memory.
-			if err := t.bucket.Delete(k[len(prefix):]); err != nil {
-				return err
-			}
-			if err := t.bucket.Delete(k); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }

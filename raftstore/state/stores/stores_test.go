@@ -103,14 +103,21 @@ func (f *fixture) wantOutcome(want Outcome, u Update) {
 	}
 }
 
-// wantLedger compares the conversions, which it sorts, with want.
+// wantLedger compares the conversions with want.
 func (f *fixture) wantLedger(want ...string) {
+	f.t.Helper()
+	if diff := cmp.Diff(want, f.conversions()); diff != "" {
+		f.t.Fatalf("ledger (-want +got):\n%s", diff)
+	}
+}
+
+// conversions describes each conversion in the ledger, in sorted order.
+func (f *fixture) conversions() (got []string) {
 	f.t.Helper()
 	entries, _, err := f.ledger.ListConversions(f.t.Context(), conversions.Filter{}, "", 1000)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	var got []string
 	for _, e := range entries {
 		click, v := e.ClickID, e.Current()
 		if conversions.IsCouponID(click) {
@@ -123,9 +130,7 @@ func (f *fixture) wantLedger(want ...string) {
 		got = append(got, line)
 	}
 	slices.Sort(got)
-	if diff := cmp.Diff(want, got); diff != "" {
-		f.t.Fatalf("ledger (-want +got):\n%s", diff)
-	}
+	return got
 }
 
 // keys returns the first byte of each key in OrdersBucket, except the expiry keys. It also checks the
@@ -236,6 +241,70 @@ func TestOrderOfEventsDoesNotMatter(t *testing.T) {
 	}
 }
 
+func TestPaymentOfACheckoutAndAnInvoiceCountsOnce(t *testing.T) {
+	none := func(*Update) {}
+	for name, tt := range map[string]struct {
+		session, invoice func(*Update)
+		want             string
+	}{
+		"the same click":      {click("c1", "mia"), click("c1", "mia"), "c1 mia"},
+		"different clicks":    {click("c1", "mia"), click("c2", "zoe"), "c2 zoe"},
+		"a coupon, a click":   {coupon, click("c1", "mia"), "c1 mia"},
+		"two coupons":         {coupon, coupon, "BOB10 bob"},
+		"only on the session": {click("c1", "mia"), none, "c1 mia"},
+		"only on the invoice": {none, click("c1", "mia"), "c1 mia"},
+	} {
+		// A session that names no invoice has the ID of its payment.
+		events := []Update{
+			sale("pi", 0, "110.00", version(1, conversions.Sale), paidBy("pi"), tt.session), sale("in", 0, "100.00", version(2, conversions.Sale), tt.invoice),
+			{Order: "in", Payment: Payment{ID: "pi"}}, refund("pi", "30.00"),
+		}
+		for _, order := range [][]int{{0, 1, 2, 3}, {1, 0, 3, 2}, {2, 0, 1, 3}, {3, 2, 1, 0}, {1, 2, 3, 0}} {
+			f := newFixture(t)
+			f.book(events[order[0]], events[order[1]], events[order[2]], events[order[3]])
+			if slices.Contains(f.book(events...), Booked) {
+				t.Errorf("%s, in the order %v: repeating all events has booked one again", name, order)
+			}
+			// The transaction ID is that of either event.
+			if got := f.conversions(); len(got) != 1 || got[0][len("pi "):] != "sale 75.00 "+tt.want {
+				t.Errorf("%s, in the order %v: the ledger has %q, want one sale of 75.00 for %s", name, order, got, tt.want)
+			}
+		}
+	}
+
+	// An invoice that was paid in two checkouts. The conversion that was booked first stays.
+	f := newFixture(t)
+	f.book(sale("p1", 0, "40.00", click("c1", "mia"), paidBy("p1")), sale("p2", 0, "60.00", click("c1", "mia"), paidBy("p2")))
+	f.book(Update{Order: "in", Payment: Payment{ID: "p1"}}, Update{Order: "in", Payment: Payment{ID: "p2"}}, sale("in", 0, "100.00", version(2, conversions.Sale)))
+	f.wantOutcome(Booked, refund("p2", "60.00"))
+	f.wantLedger("p1 sale 50.00 c1 mia")
+}
+
+func TestRejectedOrdersKeepTheirReasonAndAmount(t *testing.T) {
+	rejected := func(rank int64, reason conversions.Reason) Update {
+		return sale("c", 0, "100.00", coupon, version(rank, conversions.Rejected), func(u *Update) { u.Snapshot.Reason = reason })
+	}
+	events := []Update{
+		sale("a", 0, "100.00", coupon, paidBy("pa")), refund("pa", "30.00"), refund("pa", "120.00"),
+		sale("b", 0, "100.00", coupon, paidBy("pb")), refund("pb", "120.00"), {Payment: Payment{ID: "pb", Lost: true}},
+		sale("c", 0, "100.00", coupon), rejected(1, conversions.ReasonRefunded), rejected(2, conversions.ReasonCanceled),
+	}
+	for range 2 {
+		f := newFixture(t)
+		f.book(events...)
+		for id, want := range map[string]string{"a": "refunded 100.00", "b": "disputed 100.00", "c": "canceled 100.00"} {
+			e, err := f.ledger.ConversionEntry(conversions.CouponID("shop", id), id)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := fmt.Sprint(e.Current().Reason(), " ", e.OriginalPayout(len(e.Versions)-1)); got != want {
+				t.Errorf("order %s is %q, want %q", id, got, want)
+			}
+		}
+		slices.Reverse(events)
+	}
+}
+
 func TestCorrectionsByHandOutlastEvents(t *testing.T) {
 	f := newFixture(t)
 	correct := func(order string, status conversions.Status, payout money.Amount) {
@@ -294,16 +363,47 @@ func TestRecordsExpireAndOldOrdersAreNotBooked(t *testing.T) {
 func TestErasureUnlinksTheCustomer(t *testing.T) {
 	f := newFixture(t)
 	renewal := sale("a2", 0, "10.00", member("a", RoleRenewal))
-	f.book(sale("a1", 0, "10.00", click("c1", "mia"), member("a", RoleOrigin)), renewal, sale("b1", 0, "10.00", click("c2", "mia"), member("b", RoleOrigin)))
-	f.book(sale("c1", 0, "10.00", coupon, member("c", RoleOrigin)))
+	events := []Update{
+		sale("a1", 0, "10.00", click("c1", "mia"), member("a", RoleOrigin)), renewal,
+		sale("c1", 0, "10.00", coupon, member("c", RoleOrigin)), sale("c2", 0, "10.00", member("c", RoleRenewal)),
+		sale("d1", 0, "10.00", click("c3", "mia")), {Order: "d1", Subscription: HashID("shop", "d"), Role: RoleParent},
+		sale("e1", 0, "10.00", click("c4", "mia"), member("e", RoleFirst)),
+	}
+	f.book(append(events, sale("b1", 0, "10.00", click("c2", "mia"), member("b", RoleOrigin)))...)
 	f.Apply(f.now, func(tx *replicated.Tx, _ replicated.Stamp) (replicated.Result, error) {
-		return replicated.Result{}, EraseClicks(tx, []string{"c1", conversions.CouponID("shop", "c1")})
+		clicks := []string{"c1", conversions.CouponID("shop", "c1"), "c3", "c4"}
+		_, err := conversions.EraseClicks(tx, clicks, func(conversions.Dimension) bool { return true })
+		return replicated.Result{}, errors.Join(err, EraseClicks(tx, clicks))
 	})
-	if got := f.keys(); got != "coooos" {
+	wantUnlinked := func(when string) {
+		t.Helper()
+		if err := f.View(func(tx *bbolt.Tx) error {
+			return tx.Bucket([]byte(OrdersBucket)).ForEach(func(k, v []byte) error {
+				for _, id := range []string{"a", "c", "d", "e"} {
+					if k[0] != keyExpiry && strings.Contains(string(k)+string(v), HashID("shop", id)) {
+						t.Errorf("%s, the record %q has the hash of %s", when, k, id)
+					}
+				}
+				return nil
+			})
+		}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := f.keys(); got != "cooooooos" {
 		t.Errorf("the records are %q, want one subscription with its index", got)
 	}
+	wantUnlinked("after the erasure")
+
+	// Stores send an order again when it is shipped or refunded, and a cookie can bring the click ID back.
 	f.wantOutcome(Unchanged, renewal)
-	f.wantOutcome(Uncredited, sale("a3", 0, "10.00", member("a", RoleRenewal)))
+	f.book(events...)
+	f.wantOutcome(Booked, sale("a1", 0, "5.00", version(1, conversions.Sale), member("a", RoleOrigin)))
+	f.wantOutcome(Booked, sale("a4", 0, "10.00", click("c1", "mia"), member("a", RoleOrigin)))
+	wantUnlinked("after further events")
+	for _, id := range []string{"a", "c", "d", "e"} {
+		f.wantOutcome(Uncredited, sale(id+"3", 0, "10.00", member(id, RoleRenewal)))
+	}
 	f.wantOutcome(Booked, sale("b2", 0, "10.00", member("b", RoleRenewal)))
 }
 

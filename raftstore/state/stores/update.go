@@ -64,12 +64,15 @@ const hashLen = 24
 // has none.
 type Snapshot struct {
 	// Rank orders the snapshots of an order. The highest is the current one.
-	Rank     int64              `json:"rank"`
-	Status   conversions.Status `json:"status"`
-	Revenue  money.Amount       `json:"revenue"`         // without tax and shipping; excludes the refunds of a Payment
-	Total    money.Amount       `json:"total,omitempty"` // what the buyer paid; needed only if there are payments
-	Currency string             `json:"currency"`
-	Number   string             `json:"number,omitempty"` // the order number that people see
+	Rank   int64              `json:"rank"`
+	Status conversions.Status `json:"status"`
+	Reason conversions.Reason `json:"reason,omitempty"` // why the order is rejected, if it is
+	// Revenue is without tax and shipping. It ignores the refunds of a Payment, and all refunds if the order
+	// is rejected.
+	Revenue  money.Amount `json:"revenue"`
+	Total    money.Amount `json:"total,omitempty"` // what the buyer paid; needed only if there are payments
+	Currency string       `json:"currency"`
+	Number   string       `json:"number,omitempty"` // the order number that people see
 }
 
 // compare returns a positive number if s supersedes t. Stores report times in seconds, so among
@@ -79,7 +82,7 @@ func (s *Snapshot) compare(t *Snapshot) int {
 		return cmp.Compare(s.Status, t.Status)
 	}
 	return cmp.Or(cmp.Compare(s.Rank, t.Rank), cmp.Compare(s.Status, t.Status), t.Revenue.Compare(s.Revenue),
-		s.Total.Compare(t.Total), cmp.Compare(s.Currency, t.Currency), cmp.Compare(s.Number, t.Number))
+		s.Total.Compare(t.Total), cmp.Compare(s.Currency, t.Currency), cmp.Compare(s.Number, t.Number), cmp.Compare(s.Reason, t.Reason))
 }
 
 // A Payment describes what has happened to a payment since it was made.
@@ -158,6 +161,8 @@ func (u *Update) Check() error {
 		return errors.New("the order has no ID")
 	case u.Placed.After(u.Received) || u.Placed.Unix() <= 0 && (u.Snapshot != Snapshot{} || !u.Placed.IsZero()):
 		return errors.New("the time of the order is out of range")
+	case !u.Snapshot.Reason.Valid() || u.Snapshot.Reason != 0 && u.Snapshot.Status != conversions.Rejected:
+		return errors.New("the reason of the rejection is invalid")
 	case u.Subscription != "" && len(u.Subscription) != hashLen || u.Role > RoleRenewal:
 		return errors.New("the subscription is malformed")
 	case len(u.Credit.Coupon) > record.MaxName || len(u.Credit.Partner) > record.MaxName || len(u.Payment.Currency) > 3:
@@ -195,15 +200,20 @@ func readUpdate(d *record.Decoder) Update {
 	return u
 }
 
+// append appends s. Its first byte has the status in the low four bits, and the reason in the others.
 func (s *Snapshot) append(dst []byte) []byte {
-	if dst = append(dst, byte(s.Status)); s.Status == 0 {
+	if dst = append(dst, byte(s.Status)|byte(s.Reason)<<4); s.Status == 0 {
 		return dst
 	}
 	return appendTexts(binary.AppendVarint(dst, s.Rank), string(s.Revenue), string(s.Total), s.Currency, s.Number)
 }
 
 func readSnapshot(d *record.Decoder) (s Snapshot) {
-	if s.Status = conversions.Status(readByte(d, "status")); s.Status != 0 {
+	b := readByte(d, "status")
+	if s.Status, s.Reason = conversions.Status(b&15), conversions.Reason(b>>4); !s.Reason.Valid() {
+		d.Fail("reason")
+	}
+	if s.Status != 0 {
 		s.Rank, s.Revenue, s.Total = d.Varint("rank"), money.Amount(d.String("revenue")), money.Amount(d.String("total"))
 		s.Currency, s.Number = d.String("currency"), d.String("order number")
 	}
