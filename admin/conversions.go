@@ -310,6 +310,7 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 		Time: e.Time().UTC(), UpdatedAt: current.Time.UTC(), ClickedAt: e.Clicked.UTC(),
 		Seq: current.Seq, Source: current.Source.String(), Author: v.author(current), Domain: e.Domain, Slug: e.Slug,
 	}
+	c.Reversal = reversalOf(e, len(e.Versions)-1)
 	c.Store, c.OrderNumber, c.Renewal = e.Order.Store, e.Order.Number, !e.FirstOrder.IsZero()
 	if v.viewer == nil || conversions.IsCouponID(e.ClickID) || e.ByCoupon { // Otherwise it may be another partner's coupon.
 		c.Coupon = e.Order.Coupon
@@ -341,13 +342,18 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 	return c
 }
 
+// reversalOf describes the refunds or the rejection that led to e.Versions[i].
+func reversalOf(e *conversions.Entry, i int) api.Reversal {
+	return api.Reversal{RejectionReason: e.Versions[i].Reason().String(), OriginalPayout: string(e.OriginalPayout(i))}
+}
+
 func (v *conversionView) describeWithVersions(e *conversions.Entry) api.Conversion {
 	c := v.describe(e)
 	for i := range e.Versions {
 		from := &e.Versions[i]
 		version := api.ConversionVersion{
 			Seq: from.Seq, Status: from.Status.String(), Payout: string(cmp.Or(from.Payout, "0")), Currency: from.Currency,
-			Source: from.Source.String(), Author: v.author(from),
+			Source: from.Source.String(), Author: v.author(from), Reversal: reversalOf(e, i),
 		}
 		if !from.Estimated {
 			version.Time = new(from.Time.UTC())

@@ -133,6 +133,8 @@ func conversionColumns(zone *time.Location) []conversionColumn {
 		{"order_number", sheet.TextCell, func(c *api.Conversion) string { return c.OrderNumber }},
 		{"coupon", sheet.TextCell, func(c *api.Conversion) string { return c.Coupon }},
 		{"renewal", sheet.TextCell, func(c *api.Conversion) string { return strconv.FormatBool(c.Renewal) }},
+		{"rejection_reason", sheet.TextCell, func(c *api.Conversion) string { return c.RejectionReason }},
+		{"original_payout", sheet.NumberCell, func(c *api.Conversion) string { return c.OriginalPayout }},
 	}...)
 	return table
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -43,6 +44,7 @@ type correctRequest struct {
 	conversionRequest
 	Refund   json.RawMessage `json:"refund"` // a string or a number
 	RefundID string          `json:"refund_id"`
+	Reason   string          `json:"rejection_reason"`
 }
 
 // parseAmountField parses the named field, which is a JSON string or number.
@@ -195,11 +197,11 @@ func (s *Server) correctConversion(w *response, r *request) error {
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
-	switch corrects := in.Status != nil || in.hasPayout() || in.Currency != nil; {
+	switch corrects := in.Status != nil || in.hasPayout() || in.Currency != nil || in.Reason != ""; {
 	case in.ClickID != nil || in.TxID != nil:
 		return api.NewProblem(api.KindInvalid, "click_id and txid identify a conversion, and can't be changed; reject it and add another")
 	case corrects && (in.Refund != nil || in.RefundID != ""):
-		return api.NewProblem(api.KindInvalid, "refund: can't be combined with status, payout or currency").At("refund", "")
+		return api.NewProblem(api.KindInvalid, "refund: can't be combined with status, payout, currency or rejection_reason").At("refund", "")
 	case !corrects && in.Refund == nil:
 		return api.NewProblem(api.KindInvalid, "nothing to correct; want status, payout, currency or refund")
 	}
@@ -214,7 +216,24 @@ func (s *Server) correctConversion(w *response, r *request) error {
 	if err := in.applyTo(&m.Version); err != nil {
 		return err
 	}
+	if m.Reason, err = in.reasonFor(m.Status, e.Current()); err != nil {
+		return api.NewProblem(api.KindInvalid, "rejection_reason: %v", err).At("rejection_reason", in.Reason)
+	}
 	return s.bookByHand(w, r, m)
+}
+
+// reasonFor returns the reason for a correction that changes current to the given status. A conversion that
+// stays rejected keeps its reason, unless the request has another.
+func (in *correctRequest) reasonFor(status conversions.Status, current *conversions.EntryVersion) (conversions.Reason, error) {
+	switch {
+	case status != conversions.Rejected && in.Reason != "":
+		return 0, fmt.Errorf("the status is %v; only a rejected conversion has a reason", status)
+	case status != conversions.Rejected:
+		return 0, nil
+	case in.Reason == "":
+		return current.Reason(), nil
+	}
+	return conversions.ParseReason(in.Reason)
 }
 
 // refundConversion subtracts the refund in the request from m.Corrects.

@@ -1949,7 +1949,7 @@ paths:
         - {name: prefix, in: query, description: Only links whose slugs begin with this, schema: {type: string}}
         - {name: slug, in: query, description: 'Only links with this slug. Repeat it for up to 200 slugs', schema: {type: string}}
         - {name: filter, in: query, description: 'Only clicks such as `country:DE,device:mobile`', schema: {type: string}}
-        - {name: sort, in: query, description: 'clicks, visitors, conversions, sales, leads, rejected, suspects, invalid, bots, revenue, pending_revenue, cost, profit, commission, net_profit, conversion_rate, earnings_per_click, cost_per_sale, roi, name or revenue:EUR. By default, rows are sorted by time if they have one, and otherwise by clicks. Money in several currencies is compared in the default currency, with the exchange rates of the settings; currencies without a rate count as 0', schema: {type: string}}
+        - {name: sort, in: query, description: 'clicks, visitors, conversions, coupon_conversions, sales, leads, rejected, suspects, invalid, bots, revenue, pending_revenue, cost, profit, commission, net_profit, conversion_rate, earnings_per_click, cost_per_sale, roi, name or revenue:EUR. By default, rows are sorted by time if they have one, and otherwise by clicks. Money in several currencies is compared in the default currency, with the exchange rates of the settings; currencies without a rate count as 0', schema: {type: string}}
         - {name: order, in: query, description: 'By default, times and names ascend, and numbers descend. Rows without the ratio come last either way', schema: {type: string, enum: [asc, desc]}}
         - {name: limit, in: query, description: 'Maximum number of rows; the rest is combined in one more, `other`', schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
         - {name: compare, in: query, description: 'Adds an earlier period, in total, and for each row unless rows are times. `previous` is the preceding period of the same length; a number of days up to 400, such as `7d`, is the same times that many days earlier', schema: {type: string}}
@@ -4120,7 +4120,7 @@ components:
           type: array
           items:
             type: object
-            description: The value of each dimension in `by` under its name, and the same counts as in `total`
+            description: 'The value of each dimension in `by` under its name, and the same counts as in `total`. Orders that have a coupon but no click have the value `(coupon)`, and sales that were added by hand without a click have `(no click)`'
         total: {$ref: '#/components/schemas/ReportCounts'}
         previous: {$ref: '#/components/schemas/ReportCounts'}
         splits:
@@ -4143,7 +4143,7 @@ components:
                     name: {type: string, description: May be empty}
                     removed: {type: boolean, description: 'The split no longer has this variant, so it is not compared'}
                     clicks: {type: integer}
-                    sales: {type: integer}
+                    sales: {type: integer, description: Without renewals and sales from invalid clicks}
                     sales_per_click: {type: number, description: 'Absent without clicks, or if `sales` is negative'}
               leader: {type: [integer, 'null'], description: 'ID of the variant with the most sales per click; null for a tie, or if fewer than two variants have clicks'}
               p_value: {type: [number, 'null'], description: 'The highest corrected p-value of the leader against another variant. null without a leader, if clicks are missing, or if a variant has negative sales'}
@@ -4155,7 +4155,7 @@ components:
     ReportCounts:
       type: object
       additionalProperties: false
-      required: [clicks, visitors, visitors_error, suspects, invalid, bots, previews, conversions, leads, sales, rejected, revenue, cost, profit, pending_revenue, commission, net_profit]
+      required: [clicks, visitors, visitors_error, suspects, invalid, bots, previews, conversions, leads, sales, rejected, revenue, cost, profit, pending_revenue, commission, net_profit, coupon_conversions, click_conversions]
       properties:
         clicks: {type: integer, description: Without invalid ones}
         visitors: {type: integer, description: 'An estimate, which is never more than `clicks`; a person counts once a day'}
@@ -4176,8 +4176,10 @@ components:
         net_profit: {type: [object, 'null'], description: '`profit` minus `commission`; null if either is', additionalProperties: {type: string}}
         converted_profit: {$ref: '#/components/schemas/Amounts', description: 'The total of `profit` in the default currency, at the current exchange rates of the settings. Only if it has several currencies, and all have a rate'}
         converted_net_profit: {$ref: '#/components/schemas/Amounts', description: The same for `net_profit`}
-        conversion_rate: {type: number, description: '`conversions` per click, such as 0.025. Absent without clicks, or if `conversions` is negative'}
-        earnings_per_click: {$ref: '#/components/schemas/Amounts', description: '`revenue` per click, to four decimals. Absent without clicks or revenue'}
+        coupon_conversions: {type: integer, description: 'The part of `conversions` that was credited to a partner for a coupon'}
+        click_conversions: {type: integer, description: 'The part of `conversions` that came from the clicks that `clicks` counts: without renewals, and without conversions that have no click or an invalid one'}
+        conversion_rate: {type: number, description: '`click_conversions` per click, such as 0.025. Absent without clicks, or if `click_conversions` is negative'}
+        earnings_per_click: {$ref: '#/components/schemas/Amounts', description: '`revenue` per click, to four decimals, without that of conversions that have no click or an invalid one. Absent without clicks or revenue'}
         cost_per_sale: {$ref: '#/components/schemas/Amounts', description: '`cost` plus `commission` per sale, to four decimals. Absent without sales, or if nothing was spent'}
         roi: {type: number, description: '`net_profit` divided by `cost` plus `commission`; 1.5 means 150 %. Absent if nothing was spent, or if there are several currencies and one has no exchange rate in the settings'}
 
@@ -4703,6 +4705,12 @@ components:
         revenue: {type: string, description: 'The order''s revenue after the event, as an exact decimal'}
         currency: {type: string}
     ConversionSource: {type: string, enum: [postback, import, manual, store, unknown], description: How a version was reported; unknown if it is older than the ledger}
+    RejectionReason:
+      type: string
+      enum: ['', refunded, canceled, payment_failed, disputed, duplicate, ineligible, manual, declined]
+      description: |
+        Why a conversion is rejected; empty if it isn't. `disputed` is a lost dispute, and `manual` a correction by hand that gave
+        no reason. `declined` is any rejection by a postback or an import, other than a refund with an amount. Partners see the reason too.
     ConversionCorrection:
       type: object
       additionalProperties: false
@@ -4711,6 +4719,7 @@ components:
         status: {$ref: '#/components/schemas/ConversionStatus'}
         payout: {type: [string, number], description: 'The whole new amount, such as "12.50"'}
         currency: {type: string, description: ISO 4217}
+        rejection_reason: {type: string, enum: [refunded, canceled, payment_failed, disputed, duplicate, ineligible], description: 'Only if the status is or becomes `rejected`. The partner sees it'}
         refund:
           type: [string, number]
           description: |
@@ -4720,13 +4729,15 @@ components:
     LedgerConversion:
       type: object
       additionalProperties: false
-      required: [click_id, txid, status, payout, currency, time, updated_at, clicked_at, seq, source, author, other_ids, store, order_number, coupon, renewal, domain, slug, partner, commission, commission_currency, commission_terms, net_profit, review, click]
+      required: [click_id, txid, status, payout, currency, rejection_reason, original_payout, time, updated_at, clicked_at, seq, source, author, other_ids, store, order_number, coupon, renewal, domain, slug, partner, commission, commission_currency, commission_terms, net_profit, review, click]
       properties:
         click_id: {type: string}
         txid: {type: string, description: Order number; may be empty}
         status: {$ref: '#/components/schemas/ConversionStatus'}
         payout: {type: string, description: 'An exact decimal, after any partial refunds. It doesn''t count as revenue if the status is rejected'}
         currency: {type: string}
+        rejection_reason: {$ref: '#/components/schemas/RejectionReason'}
+        original_payout: {type: string, description: 'The payout before it was refunded, in part or in full, or rejected. Empty if neither has happened, or if that amount is unknown'}
         time: {type: string, format: date-time, description: 'When it was first reported; the time of the click if it is older than the ledger and that is unknown'}
         updated_at: {type: string, format: date-time, description: When the current version was reported}
         clicked_at: {type: string, format: date-time}
@@ -4755,7 +4766,7 @@ components:
           items:
             type: object
             additionalProperties: false
-            required: [seq, time, status, payout, currency, refund, source, author]
+            required: [seq, time, status, payout, currency, refund, source, author, rejection_reason, original_payout]
             properties:
               seq: {type: integer}
               time: {type: [string, 'null'], format: date-time, description: null if it is older than the ledger and its time is unknown}
@@ -4765,6 +4776,8 @@ components:
               refund: {type: string, description: 'The refund that led to this version, or empty'}
               source: {$ref: '#/components/schemas/ConversionSource'}
               author: {type: string}
+              rejection_reason: {$ref: '#/components/schemas/RejectionReason'}
+              original_payout: {type: string}
     PostbackResult: {type: string, enum: [refused, booked, duplicate, ignored, test]}
     Postback:
       type: object

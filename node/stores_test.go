@@ -13,6 +13,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -85,6 +86,29 @@ func waitForOrders(n *inprocess.Node, want ...string) {
 	})
 }
 
+// conversionsByRow waits until a report with one dimension has the given number of clicks. It returns the
+// conversions of each row, those by coupon and those from clicks, and the ratios of the total.
+func conversionsByRow(n *inprocess.Node, query string, clicks int64) string {
+	n.T.Helper()
+	var report struct {
+		By    []string
+		Rows  []map[string]any
+		Total api.ReportCounts
+	}
+	n.WaitFor("the clicks", func() bool {
+		report.Rows = nil
+		return json.Unmarshal([]byte(n.Call(200, "GET", "/v1/reports?sort=name&"+query, "")), &report) == nil && report.Total.Clicks == clicks
+	})
+	var rows []string
+	for _, row := range report.Rows {
+		rows = append(rows, fmt.Sprint(row[report.By[0]], " ", row["conversions"], row["coupon_conversions"], row["click_conversions"]))
+	}
+	slices.Sort(rows)
+	total := &report.Total
+	return fmt.Sprintf("%s, total %d %d %d rate %v epc %s", strings.Join(rows, ", "),
+		total.Conversions, total.CouponConversions, total.ClickConversions, *total.ConversionRate, total.EarningsPerClick["USD"])
+}
+
 func TestStoreOrdersReachTheLedgerReportsAndPartners(t *testing.T) {
 	t.Parallel()
 	var mu sync.Mutex
@@ -147,6 +171,18 @@ func TestStoreOrdersReachTheLedgerReportsAndPartners(t *testing.T) {
 			t.Errorf("the report by %s lacks the total: %s", by, got)
 		}
 	}
+	// The two clicks have also led to a sale by hand each. Bob has no click, and W-3 is his coupon's alone.
+	for query, want := range map[string]string{
+		"by=referrer":                        "(coupon) 1 1 0, (none) 4 1 4, total 5 2 4 rate 2 epc 100.00",
+		"by=link":                            "(coupon) 1 1 0, ad 2 1 2, mia 2 0 2, total 5 2 4 rate 2 epc 100.00",
+		"by=partner":                         "(none) 1 0 1, bob 2 2 0, mia 2 0 2, total 5 2 4 rate 2 epc 100.00",
+		"by=referrer&filter=referrer:(none)": "(none) 4 1 4, total 4 1 4 rate 2 epc 100.00",
+	} {
+		if got := conversionsByRow(a, query, 2); got != want {
+			t.Errorf("the report with %s is\n%s, want\n%s", query, got, want)
+		}
+	}
+	on("report", "--by", "link").Want(t, exitOK, "(coupon)", "BY COUPON")
 	a.WaitFor("the postbacks to the coupon's partner", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -221,4 +257,29 @@ func TestStoreOrdersReachTheLedgerReportsAndPartners(t *testing.T) {
 		return strings.Contains(c.Call(200, "GET", "/v1/stores/shop/events", ""), `"outcome":"duplicate"`)
 	})
 	waitForOrders(c, orders...)
+}
+
+func TestRenewalsDoNotDecideASplit(t *testing.T) {
+	t.Parallel()
+	n := turnout.Start(t)
+	const variant = `{"target":"https://shop.example/?cid={click_id}","weight":1}`
+	n.Call(201, "PUT", "/v1/links/deal", `{"target":"https://shop.example/","split":[`+variant+`,`+variant+`]}`)
+	n.Call(201, "PUT", "/v1/stores/shop", `{"kind":"woocommerce","secret":"`+storeSecret+`"}`)
+	meta := `"meta_data":[{"key":"cid","value":"` + followLink(n, "/deal") + `"}`
+	sendWooEvent(n, 1, meta+`]`)
+	sendWooEvent(n, 2, meta+`,{"key":"_subscription_renewal","value":"7"}]`)
+	var report struct {
+		Total  api.ReportCounts
+		Splits []api.SplitResult
+	}
+	n.WaitFor("both orders", func() bool {
+		text := n.Call(200, "GET", "/v1/reports?by=variant&slug=deal", "")
+		return json.Unmarshal([]byte(text), &report) == nil && report.Total.Clicks == 1 && report.Total.Sales == 2 && !strings.Contains(text, "(unknown)")
+	})
+	if variants := report.Splits[0].Variants; variants[0].Sales+variants[1].Sales != 1 {
+		t.Errorf("the variants are %+v, want one sale", variants)
+	}
+	if total := &report.Total; *total.ConversionRate != 1 || total.EarningsPerClick["USD"] != "200.00" {
+		t.Errorf("the conversion rate is %v, and the earnings per click are %v; want 1 and 200.00 USD", *total.ConversionRate, total.EarningsPerClick)
+	}
 }

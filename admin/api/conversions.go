@@ -16,6 +16,7 @@ type Conversion struct {
 	Status   string `json:"status"` // lead, sale or rejected
 	Payout   string `json:"payout"`
 	Currency string `json:"currency"`
+	Reversal
 
 	Time      time.Time `json:"time"`       // when the conversion was first reported
 	UpdatedAt time.Time `json:"updated_at"` // when the current version was reported
@@ -64,6 +65,15 @@ type ConversionVersion struct {
 	Refund   string     `json:"refund"` // the refund that led to this version, or ""
 	Source   string     `json:"source"`
 	Author   string     `json:"author"`
+	Reversal
+}
+
+// A Reversal describes the refunds or the rejection of a conversion. Its fields are empty if there are none.
+type Reversal struct {
+	// RejectionReason is refunded, canceled, payment_failed, disputed, duplicate, ineligible, manual or declined.
+	RejectionReason string `json:"rejection_reason"`
+	// OriginalPayout is the payout before the refunds or the rejection. It is also empty if that is unknown.
+	OriginalPayout string `json:"original_payout"`
 }
 
 // A ConversionPage is the response to GET /v1/conversions.
@@ -97,6 +107,8 @@ type ManualConversion struct {
 	// the same amount, and may be empty.
 	Refund   money.Amount
 	RefundID string
+	// Reason is why the conversion is rejected, or 0. Its partner can see it.
+	Reason conversions.Reason
 	// If Partner or Link is set, the new conversion is credited to them, and ClickID is a placeholder.
 	Partner string
 	Link    *link.Link

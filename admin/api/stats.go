@@ -70,10 +70,15 @@ type ReportCounts struct {
 	ConvertedProfit    map[string]string `json:"converted_profit,omitempty"`
 	ConvertedNetProfit map[string]string `json:"converted_net_profit,omitempty"`
 
+	// CouponConversions is the part of Conversions that was credited for a coupon. ClickConversions is the
+	// part that came from the clicks in Clicks, without renewals.
+	CouponConversions int64 `json:"coupon_conversions"`
+	ClickConversions  int64 `json:"click_conversions"`
+
 	// The following ratios are omitted if they are undefined. The last two count Cost and Commission as
 	// the money spent.
-	ConversionRate   *float64          `json:"conversion_rate,omitempty"`    // Conversions per click
-	EarningsPerClick map[string]string `json:"earnings_per_click,omitempty"` // Revenue per click
+	ConversionRate   *float64          `json:"conversion_rate,omitempty"`    // ClickConversions per click
+	EarningsPerClick map[string]string `json:"earnings_per_click,omitempty"` // revenue from the clicks in Clicks, per click
 	CostPerSale      map[string]string `json:"cost_per_sale,omitempty"`
 	ROI              *float64          `json:"roi,omitempty"` // NetProfit per unit of money spent
 }
@@ -98,7 +103,7 @@ type VariantResult struct {
 	Name          string   `json:"name"`    // may be empty
 	Removed       bool     `json:"removed"` // the split no longer has the variant
 	Clicks        int64    `json:"clicks"`
-	Sales         int64    `json:"sales"`
+	Sales         int64    `json:"sales"` // without renewals and sales from invalid clicks
 	SalesPerClick *float64 `json:"sales_per_click,omitempty"`
 }
 

@@ -137,7 +137,7 @@ func (c *Coordinator) linkLabels(number uint64) []string {
 			return nil
 		}
 		l = &link.Link{Slug: "deleted link " + strconv.FormatUint(number, 10), Domain: link.AnyDomain}
-		if number == 0 { // a sale without a click
+		if number == 0 { // a sale without a click, in a node's own counts
 			l.Slug = noValue
 		}
 	}

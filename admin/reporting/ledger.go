@@ -33,11 +33,44 @@ func (c *Coordinator) addLedger(ctx context.Context, results []*reports.Result) 
 	for step, labels := range g.rows {
 		for label, t := range labels {
 			if t != nil {
-				rows = append(rows, reports.ConversionRow{Label: label, Step: step, Conversions: conversionsOf(t), Pending: t.Pending(), Commission: t.Commission()})
+				rows = append(rows, t.row(label, step))
 			}
 		}
 	}
-	return reports.ReplaceConversions(results, rows, reports.ConversionRow{Conversions: conversionsOf(&g.total), Pending: g.total.Pending(), Commission: g.total.Commission()}), nil
+	return reports.ReplaceConversions(results, rows, g.total.row("", 0)), nil
+}
+
+// rowSums holds the sum of a row's conversions, and the sums for its [reports.Subtotals].
+type rowSums struct {
+	all, coupon conversions.Totals
+	// A conversion is in at most one of these. uncounted has those whose click the row doesn't count.
+	uncounted, renewals conversions.Totals
+}
+
+// appendTo appends the sums that receive the postings of p to dst. byPartner is true if the row counts
+// only the clicks of p's partner.
+func (s *rowSums) appendTo(dst []*conversions.Totals, p *conversions.Group, byPartner bool) []*conversions.Totals {
+	if dst = append(dst, &s.all); p.ByCoupon() {
+		dst = append(dst, &s.coupon)
+	}
+	switch {
+	case !p.HasClick() || p.Invalid() || byPartner && p.ByCoupon():
+		return append(dst, &s.uncounted)
+	case p.Renewal():
+		return append(dst, &s.renewals)
+	}
+	return dst
+}
+
+func (s *rowSums) row(label string, step int64) reports.ConversionRow {
+	count := func(t *conversions.Totals) int64 { return t.Count(conversions.Lead) + t.Count(conversions.Sale) }
+	return reports.ConversionRow{
+		Label: label, Step: step, Conversions: conversionsOf(&s.all), Pending: s.all.Pending(), Commission: s.all.Commission(),
+		Subtotals: reports.Subtotals{
+			CouponConversions: count(&s.coupon), ExtraConversions: count(&s.uncounted) + count(&s.renewals),
+			ExtraSales: s.uncounted.Count(conversions.Sale) + s.renewals.Count(conversions.Sale), ExtraRevenue: s.uncounted.Revenue(),
+		},
+	}
 }
 
 func conversionsOf(t *conversions.Totals) stats.Conversions {
@@ -51,15 +84,16 @@ const maxLedgerRows = 5 * reports.MaxRows
 // A grouping sums postings into the rows of a report.
 type grouping struct {
 	*Coordinator
-	query   conversions.PostingQuery
-	viewer  *conversions.Viewer
-	by      *dimension // nil if the report has no click dimension
-	filters []*dimension
+	query     conversions.PostingQuery
+	viewer    *conversions.Viewer
+	by        *dimension // nil if the report has no click dimension
+	filters   []*dimension
+	ofPartner bool // one of the filters selects a partner
 
 	// rows holds the sums by step and label. The sum is nil for a row that so far has only clicks.
-	rows  map[int64]map[string]*conversions.Totals
+	rows  map[int64]map[string]*rowSums
 	added int // number of rows without clicks
-	total conversions.Totals
+	total rowSums
 
 	labels map[uint64][]string // cached results of linkLabels
 	label  []byte
@@ -67,9 +101,10 @@ type grouping struct {
 
 // A dimension reads one attribute of the clicks from groups of postings.
 type dimension struct {
-	index  int // in [conversions.Group.Values]
-	known  [conversions.ClickKnown + 1]bool
-	wanted []byte // the value that a filter requires
+	index   int // in [conversions.Group.Values]
+	known   [conversions.ClickKnown + 1]bool
+	partner bool   // the dimension is the partner, which a conversion can have without a click
+	wanted  []byte // the value that a filter requires
 }
 
 // addDimension adds the named dimension to g.query.
@@ -78,17 +113,31 @@ func (g *grouping) addDimension(name, wanted string) *dimension {
 	for state := range d.known {
 		d.known[state] = conversions.ClickState(state).Knows(name)
 	}
-	if name == reports.ByPartner {
+	if d.partner = name == reports.ByPartner; d.partner {
 		name = conversions.PartnerDimension
 	}
 	g.query.Dimensions = append(g.query.Dimensions, name)
 	return d
 }
 
-// value returns the value of p in d, and reports whether it is known.
-func (d *dimension) value(p *conversions.Group) ([]byte, bool) {
-	value := p.Values[d.index]
-	return value, len(value) > 0 || d.known[p.Click()]
+// value returns the value of p in d. If there is none, it returns the label to use instead.
+func (d *dimension) value(p *conversions.Group) (value []byte, instead string) {
+	switch value = p.Values[d.index]; {
+	case len(value) > 0:
+	case !p.HasClick() && !d.partner:
+		return nil, noClickLabel(p)
+	case !d.known[p.Click()]:
+		return nil, reports.Unknown
+	}
+	return value, ""
+}
+
+// noClickLabel returns the value that reports show for conversions without a click.
+func noClickLabel(p *conversions.Group) string {
+	if p.ByCoupon() {
+		return couponValue
+	}
+	return noClickValue
 }
 
 // newGrouping returns a grouping for the query. The rows in results are never summed as "other".
@@ -98,7 +147,7 @@ func (c *Coordinator) newGrouping(results []*reports.Result) *grouping {
 	g := &grouping{
 		Coordinator: c, viewer: NewViewer(c.cfg.Store, c.q.Binding),
 		query: conversions.PostingQuery{Since: roundUp(c.q.Since), Until: roundUp(c.q.Until), ByLink: c.q.linkDim != "" || c.q.filtersLinks() || !c.q.Binding.Empty()},
-		rows:  map[int64]map[string]*conversions.Totals{}, labels: map[uint64][]string{},
+		rows:  map[int64]map[string]*rowSums{}, labels: map[uint64][]string{},
 	}
 	if c.q.timeDim != "" {
 		g.query.Step = bucketFunc(c.q.timeDim, c.q.Zone)
@@ -108,6 +157,7 @@ func (c *Coordinator) newGrouping(results []*reports.Result) *grouping {
 	}
 	for _, f := range c.q.filters {
 		g.filters = append(g.filters, g.addDimension(f.Dimension, f.Value))
+		g.ofPartner = g.ofPartner || f.Dimension == reports.ByPartner
 	}
 	for _, result := range results {
 		result.EachRow(func(label string, step int64) { g.step(step)[label] = nil })
@@ -115,9 +165,9 @@ func (c *Coordinator) newGrouping(results []*reports.Result) *grouping {
 	return g
 }
 
-func (g *grouping) step(start int64) map[string]*conversions.Totals {
+func (g *grouping) step(start int64) map[string]*rowSums {
 	if g.rows[start] == nil {
-		g.rows[start] = map[string]*conversions.Totals{}
+		g.rows[start] = map[string]*rowSums{}
 	}
 	return g.rows[start]
 }
@@ -126,7 +176,7 @@ func (g *grouping) step(start int64) map[string]*conversions.Totals {
 func (g *grouping) selectTotals(dst []*conversions.Totals, p *conversions.Group) []*conversions.Totals {
 	p.HideClick(g.viewer, g.query.Dimensions)
 	for _, f := range g.filters {
-		if value, known := f.value(p); !known || !bytes.EqualFold(value, f.wanted) {
+		if value, instead := f.value(p); instead != "" || !bytes.EqualFold(value, f.wanted) {
 			return dst
 		}
 	}
@@ -134,12 +184,15 @@ func (g *grouping) selectTotals(dst []*conversions.Totals, p *conversions.Group)
 	if len(labels) == 0 {
 		return dst
 	}
+	if !p.HasClick() && p.Link() == 0 && g.q.linkDim != "" {
+		labels = []string{noClickLabel(p)}
+	}
 	rows := g.step(p.Step)
 	for _, label := range labels {
 		g.label = g.appendLabel(g.label[:0], p, label)
-		dst = append(dst, g.row(rows))
+		dst = g.row(rows).appendTo(dst, p, g.ofPartner || g.by != nil && g.by.partner)
 	}
-	return append(dst, &g.total)
+	return g.total.appendTo(dst, p, g.ofPartner)
 }
 
 // noLabel is the label of all links in a report that has no link dimension.
@@ -176,9 +229,9 @@ func (g *grouping) appendLabel(dst []byte, p *conversions.Group, label string) [
 	if g.by == nil {
 		return append(dst, label...)
 	}
-	switch value, known := g.by.value(p); {
-	case !known:
-		dst = append(dst, reports.Unknown...)
+	switch value, instead := g.by.value(p); {
+	case instead != "":
+		dst = append(dst, instead...)
 	case string(value) == reports.Other:
 		return append(dst, value...)
 	case len(value) == 0 && label != "":
@@ -193,7 +246,7 @@ func (g *grouping) appendLabel(dst []byte, p *conversions.Group, label string) [
 }
 
 // row returns the sum for g.label in rows, which holds the sums of one step.
-func (g *grouping) row(rows map[string]*conversions.Totals) *conversions.Totals {
+func (g *grouping) row(rows map[string]*rowSums) *rowSums {
 	t, listed := rows[string(g.label)]
 	if t != nil {
 		return t
@@ -207,7 +260,7 @@ func (g *grouping) row(rows map[string]*conversions.Totals) *conversions.Totals 
 	if !listed {
 		g.added++
 	}
-	t = new(conversions.Totals)
+	t = new(rowSums)
 	rows[label] = t
 	return t
 }

@@ -30,8 +30,8 @@ func TestRatiosAreAbsentUnlessDefined(t *testing.T) {
 		"only one currency":  {10, 1, amounts{"JPY": "2000"}, amounts{"JPY": "1000"}, amounts{}, `[0.1,{"JPY":"200.00"},{"JPY":"1000.00"},1]`},
 		"the cost is hidden": {10, 1, amounts{"USD": "5"}, nil, amounts{"USD": "1"}, `[0.1,{"USD":"0.50"},null,null]`},
 	} {
-		c := api.ReportCounts{Clicks: tt.clicks, Conversions: tt.sales, Sales: tt.sales, Revenue: tt.revenue, Cost: tt.cost, Commission: tt.commission}
-		rates.addRatios(&c)
+		c := api.ReportCounts{Clicks: tt.clicks, ClickConversions: tt.sales, Sales: tt.sales, Revenue: tt.revenue, Cost: tt.cost, Commission: tt.commission}
+		rates.addRatios(&c, nil)
 		if got, _ := json.Marshal([]any{c.ConversionRate, c.EarningsPerClick, c.CostPerSale, c.ROI}); string(got) != tt.want {
 			t.Errorf("%s: %s, want %s", name, got, tt.want)
 		}

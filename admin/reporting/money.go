@@ -36,7 +36,7 @@ func (c *Coordinator) rowCounts(row *reports.Row) api.ReportCounts {
 		counts.PendingRevenue = map[string]string{}
 		addCommission(&counts, row)
 	}
-	c.rates.addRatios(&counts)
+	c.rates.addRatios(&counts, row.ExtraRevenue)
 	counts.ConvertedProfit, counts.ConvertedNetProfit = c.rates.total(counts.Profit), c.rates.total(counts.NetProfit)
 	for currency, amount := range row.Pending {
 		if !amount.IsZero() {
@@ -52,6 +52,7 @@ func (x exchangeRates) rowCounts(row *reports.Row) api.ReportCounts {
 		Clicks: row.Clicks, Visitors: row.Uniques, VisitorsError: row.UniquesError,
 		Suspects: row.Suspects, Invalid: row.Invalid, Bots: row.Bots + row.Previews, Previews: row.Previews,
 		Conversions: row.Conversions, Leads: row.Leads, Sales: row.Sales, Rejected: row.Rejected,
+		CouponConversions: row.CouponConversions, ClickConversions: row.Conversions - row.ExtraConversions,
 		Revenue: row.Revenue, Cost: map[string]string{}, Profit: maps.Clone(row.Revenue),
 	}
 	for currency, cost := range x.rowCosts(row) {

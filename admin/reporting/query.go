@@ -257,8 +257,11 @@ func linkLabel(l *link.Link) string {
 }
 
 // Reports show noValue for an empty dimension, such as a missing tag or country. They show
-// unknownValue for a conversion or cost whose click is not known.
+// unknownValue for a conversion or cost whose click is not known. Conversions that have no click get
+// couponValue if they came by a coupon, and noClickValue if they were added by hand.
 const (
 	noValue      = "(none)"
 	unknownValue = "(unknown)"
+	couponValue  = "(coupon)"
+	noClickValue = "(no click)"
 )

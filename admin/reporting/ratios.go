@@ -33,13 +33,20 @@ func addCommission(counts *api.ReportCounts, row *reports.Row) {
 }
 
 // addRatios sets the measures that are derived from the other counts. It leaves out a measure that is
-// undefined, or that needs a cost or commission that is unknown or hidden.
-func (x exchangeRates) addRatios(c *api.ReportCounts) {
+// undefined, or that needs a cost or commission that is unknown or hidden. extraRevenue is the part of the
+// revenue that didn't come from the clicks.
+func (x exchangeRates) addRatios(c *api.ReportCounts, extraRevenue map[string]money.Decimal) {
 	// A period can have more cancellations than sales, because each counts at its own time.
-	if c.Clicks > 0 && c.Conversions >= 0 {
-		c.ConversionRate = ratio(fromInt(c.Conversions), fromInt(c.Clicks))
+	if c.Clicks > 0 && c.ClickConversions >= 0 {
+		c.ConversionRate = ratio(fromInt(c.ClickConversions), fromInt(c.Clicks))
 	}
-	c.EarningsPerClick = divide(sumAmounts(c.Revenue), c.Clicks)
+	earned := sumAmounts(c.Revenue)
+	for currency, amount := range extraRevenue {
+		if earned[currency] = earned[currency].Sub(amount); earned[currency].IsZero() {
+			delete(earned, currency)
+		}
+	}
+	c.EarningsPerClick = divide(earned, c.Clicks)
 	if c.Cost == nil || c.Commission == nil {
 		return
 	}

@@ -149,8 +149,8 @@ type measureColumn struct {
 	value func(*api.ReportCounts) string
 }
 
-// measureColumns returns the columns for commissions and ratios. It omits the columns that would be
-// empty, the net profit if there is no commission, and the conversion rate if there is no conversion.
+// measureColumns returns the columns for commissions, ratios and coupons. It omits the columns that would
+// be empty, the net profit if there is no commission, and the conversion rate if there is no conversion.
 func measureColumns(rows []api.ReportRow) (columns []measureColumn) {
 	addAmounts := func(name string, amounts func(*api.ReportCounts) map[string]string) {
 		for _, currency := range currencies(rows, amounts) {
@@ -175,6 +175,9 @@ func measureColumns(rows []api.ReportRow) (columns []measureColumn) {
 	addAmounts("cost_per_sale", func(c *api.ReportCounts) map[string]string { return c.CostPerSale })
 	if slices.ContainsFunc(rows, func(r api.ReportRow) bool { return r.ROI != nil }) {
 		addRatio("roi", func(c *api.ReportCounts) *float64 { return c.ROI })
+	}
+	if slices.ContainsFunc(rows, func(r api.ReportRow) bool { return r.CouponConversions != 0 }) {
+		columns = append(columns, measureColumn{"coupon_conversions", func(c *api.ReportCounts) string { return strconv.FormatInt(c.CouponConversions, 10) }})
 	}
 	return columns
 }

@@ -13,15 +13,16 @@ import (
 
 // countColumns maps the counts that rows can be sorted by to their values.
 var countColumns = map[string]func(*reports.Row) int64{
-	"clicks":      func(r *reports.Row) int64 { return r.Clicks },
-	"visitors":    func(r *reports.Row) int64 { return int64(r.Uniques) },
-	"conversions": func(r *reports.Row) int64 { return r.Conversions },
-	"sales":       func(r *reports.Row) int64 { return r.Sales },
-	"leads":       func(r *reports.Row) int64 { return r.Leads },
-	"rejected":    func(r *reports.Row) int64 { return r.Rejected },
-	"suspects":    func(r *reports.Row) int64 { return r.Suspects },
-	"invalid":     func(r *reports.Row) int64 { return r.Invalid },
-	"bots":        func(r *reports.Row) int64 { return r.Bots + r.Previews },
+	"clicks":             func(r *reports.Row) int64 { return r.Clicks },
+	"visitors":           func(r *reports.Row) int64 { return int64(r.Uniques) },
+	"conversions":        func(r *reports.Row) int64 { return r.Conversions },
+	"coupon_conversions": func(r *reports.Row) int64 { return r.CouponConversions },
+	"sales":              func(r *reports.Row) int64 { return r.Sales },
+	"leads":              func(r *reports.Row) int64 { return r.Leads },
+	"rejected":           func(r *reports.Row) int64 { return r.Rejected },
+	"suspects":           func(r *reports.Row) int64 { return r.Suspects },
+	"invalid":            func(r *reports.Row) int64 { return r.Invalid },
+	"bots":               func(r *reports.Row) int64 { return r.Bots + r.Previews },
 }
 
 // ratioColumns maps the ratios that rows can be sorted by to the column of moneyColumns whose

@@ -19,7 +19,7 @@ const significanceLevel = 0.05
 
 // splits compares the variants of each split in a report by variant. That needs the rows of each link
 // separately, so the report must be by link as well, or be restricted to one link by its slug. If
-// complete is false, no result is significant.
+// complete is false, no result is significant. Renewals are left out, because the test needs independent sales.
 func (c *Coordinator) splits(rows []reports.Row, complete bool) (list []api.SplitResult, err error) {
 	if c.q.clickDim != "variant" || c.q.linkDim != "link" && (c.q.linkDim != "" || len(c.q.Slugs) != 1) {
 		return nil, nil
@@ -37,7 +37,7 @@ func (c *Coordinator) splits(rows []reports.Row, complete bool) (list []api.Spli
 			counts[label] = map[int]api.VariantResult{}
 		}
 		v := counts[label][id]
-		counts[label][id] = api.VariantResult{ID: id, Removed: true, Clicks: v.Clicks + row.Clicks, Sales: v.Sales + row.Sales}
+		counts[label][id] = api.VariantResult{ID: id, Removed: true, Clicks: v.Clicks + row.Clicks, Sales: v.Sales + row.Sales - row.ExtraSales}
 	}
 	for _, label := range slices.Sorted(maps.Keys(counts)) {
 		links, err := c.linksLabeled(label)

@@ -12,6 +12,23 @@ type ConversionRow struct {
 	stats.Conversions
 	Pending    map[string]money.Decimal // the part of the revenue that comes from leads
 	Commission map[string]money.Decimal // what partners earn
+	Subtotals
+}
+
+// Subtotals holds the parts of a row's conversions that matter when they are compared with its clicks.
+type Subtotals struct {
+	CouponConversions int64 // credited for a coupon
+	// ExtraConversions and ExtraSales count the renewals, and the conversions that didn't come from the
+	// row's clicks. ExtraRevenue is the revenue of the latter only, by currency.
+	ExtraConversions, ExtraSales int64
+	ExtraRevenue                 map[string]money.Decimal
+}
+
+func (s *Subtotals) add(o *Subtotals) {
+	s.CouponConversions += o.CouponConversions
+	s.ExtraConversions += o.ExtraConversions
+	s.ExtraSales += o.ExtraSales
+	s.ExtraRevenue = addAmounts(s.ExtraRevenue, o.ExtraRevenue)
 }
 
 // EachRow calls fn with the label and step of each row in s.
@@ -57,7 +74,7 @@ func (row *resultRow) dropConversions() *rowTally {
 }
 
 func (c *ConversionRow) resultRow() resultRow {
-	t := &rowTally{pending: c.Pending, commission: c.Commission}
+	t := &rowTally{pending: c.Pending, commission: c.Commission, subtotals: c.Subtotals}
 	t.SetConversions(c.Conversions)
 	return resultRow{Label: c.Label, Step: c.Step, decoded: t}
 }

@@ -48,6 +48,7 @@ type rowTally struct {
 	paid         map[string]*big.Int
 	pending      map[string]money.Decimal // see ConversionRow
 	commission   map[string]money.Decimal
+	subtotals    Subtotals
 	visitorSet   stats.VisitorSet // holds the visitors until they are moved to Tally.Visitors
 	sample       int              // sampling rate of the visitors; 16 means one in 16
 	extraUniques uint64           // estimated visitors from nodes with a different sampling rate
@@ -72,6 +73,7 @@ func (t *rowTally) merge(o *rowTally) {
 	}
 	t.addCosts(o)
 	t.pending, t.commission = addAmounts(t.pending, o.pending), addAmounts(t.commission, o.commission)
+	t.subtotals.add(&o.subtotals)
 	t.extraUniques += o.extraUniques
 	if t.sample == o.sample && t.Visitors.Size()+o.Visitors.Size() == 0 {
 		t.visitorSet.Merge(&o.visitorSet)

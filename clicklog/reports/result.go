@@ -130,14 +130,15 @@ type Row struct {
 	Cost money.Decimal            // sum of the clicks' cost parameters
 	Paid map[string]money.Decimal // share of the query's Costs, by currency
 	// Pending is the revenue from leads, and Commission is what partners earn, both by currency. Only
-	// [ReplaceConversions] supplies them.
+	// [ReplaceConversions] supplies them, and the subtotals.
 	Pending, Commission map[string]money.Decimal
+	Subtotals
 
 	tally *rowTally
 }
 
 func newRow(k rowKey, t *rowTally) Row {
-	row := Row{Label: k.label, Summary: t.summary(), Cost: money.New(&t.cost, 9), Pending: t.pending, Commission: t.commission, tally: t}
+	row := Row{Label: k.label, Summary: t.summary(), Cost: money.New(&t.cost, 9), Pending: t.pending, Commission: t.commission, Subtotals: t.subtotals, tally: t}
 	if k.step != 0 {
 		row.Step = time.Unix(k.step, 0).UTC()
 	}

@@ -233,6 +233,12 @@ func printConversion(out io.Writer, c *api.Conversion) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "order\t%s\n", cell(strings.Join(append([]string{c.TxID}, c.OtherIDs...), ", ")))
 	fmt.Fprintf(w, "status\t%s\npayout\t%s %s\nlink\t%s\npartner\t%s\n", c.Status, c.Payout, c.Currency, cell(conversionLink(c)), cell(c.Partner))
+	if c.RejectionReason != "" {
+		fmt.Fprintf(w, "reason\t%s\n", c.RejectionReason)
+	}
+	if c.OriginalPayout != "" {
+		fmt.Fprintf(w, "originally\t%s %s\n", c.OriginalPayout, c.Currency)
+	}
 	if c.CommissionTerms != nil {
 		fmt.Fprintf(w, "commission\t%s\nrate\t%s\n", commissionCell(c), c.CommissionTerms.Rate())
 	}
@@ -312,7 +318,7 @@ func conversionsCorrectCommand() *cobra.Command {
 of your token, and notifies sinks and partners. It also works after the conversion window. A later postback or import can
 change the conversion again.`,
 		Example: `  turnout conversions correct --txid order-1 --payout 10.00
-  turnout conversions correct --txid order-1 --status rejected
+  turnout conversions correct --txid order-1 --status rejected --rejection-reason duplicate
   turnout conversions correct --txid order-1 --refund 5.00`,
 		Args: argsBetween(0, 1, "a click ID"),
 		RunE: o.client.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -330,6 +336,7 @@ change the conversion again.`,
 	o.registerFields(cmd, "", "")
 	o.fields.String("refund", "", "`amount` to subtract; a refund of all that is left rejects the conversion")
 	o.fields.String("refund-id", "", "`text` that tells refunds of the same amount apart")
+	o.fields.String("rejection-reason", "", "the `reason` that the partner sees: refunded, canceled, payment_failed, disputed, duplicate or ineligible")
 	cmd.Flags().AddFlagSet(o.fields)
 	return cmd
 }

@@ -141,16 +141,17 @@ func printReport(cmd *cobra.Command, answer []byte, asJSON bool) error {
 	return w.Flush()
 }
 
-// measureColumns returns the headers of the columns for commissions and ratios that apply to a report
-// with the given total, and a function that formats a row's cells. Each cell starts with a tab.
+// measureColumns returns the headers of the columns for commissions, ratios and coupons that apply to a
+// report with the given total, and a function that formats a row's cells. Each cell starts with a tab.
 func measureColumns(total *api.ReportCounts) (headers string, cells func(*api.ReportCounts) string) {
-	commission, converted := len(total.Commission) > 0, total.Conversions > 0
+	commission, converted, coupons := len(total.Commission) > 0, total.Conversions > 0, total.CouponConversions != 0
 	net, spent := commission && total.NetProfit != nil, len(total.Cost) > 0 || commission && total.Cost != nil
-	headers = choose(commission, "\tCOMMISSION", "") + choose(net, "\tNET PROFIT", "") + choose(converted, "\tRATE\tEPC", "") + choose(spent, "\tCOST/SALE\tROI", "")
+	headers = choose(commission, "\tCOMMISSION", "") + choose(net, "\tNET PROFIT", "") + choose(converted, "\tRATE\tEPC", "") + choose(spent, "\tCOST/SALE\tROI", "") +
+		choose(coupons, "\tBY COUPON", "")
 	return headers, func(c *api.ReportCounts) string {
 		return choose(commission, "\t"+formatAmounts(c.Commission), "") + choose(net, "\t"+formatAmounts(c.NetProfit), "") +
 			choose(converted, "\t"+formatRatio(c.ConversionRate)+"\t"+formatAmounts(c.EarningsPerClick), "") +
-			choose(spent, "\t"+formatAmounts(c.CostPerSale)+"\t"+formatRatio(c.ROI), "")
+			choose(spent, "\t"+formatAmounts(c.CostPerSale)+"\t"+formatRatio(c.ROI), "") + choose(coupons, fmt.Sprint("\t", c.CouponConversions), "")
 	}
 }
 

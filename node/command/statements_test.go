@@ -97,7 +97,7 @@ func TestPayAStatement(t *testing.T) {
 	month, next := n.monthOf("1")
 	n.run("statements", "--month", month).Want(t, exitOK, "mia      "+month+"  open    1      199.95 EUR  20.00 EUR   -     20.00 EUR  -\n")
 	n.run("conversions").Want(t, exitOK, "COMMISSION  NET PROFIT", "20.00 EUR   179.95 EUR")
-	n.eventually(`"commission":{"EUR":"20.00"},"net_profit":{"EUR":"229.95","USD":"-5.00"},"conversion_rate":2,`, "report", "--by", "partner", "--json", "--sort", "net_profit")
+	n.eventually(`"commission":{"EUR":"20.00"},"net_profit":{"EUR":"229.95","USD":"-5.00"},"coupon_conversions":0,"click_conversions":2,"conversion_rate":2,`, "report", "--by", "partner", "--json", "--sort", "net_profit")
 	n.run("report", "--by", "link").Want(t, exitOK, "COMMISSION  NET PROFIT", "RATE", "EPC", "COST/SALE", "ROI", "20.00 EUR, 5.00 USD  -\n")
 	if got := n.call(200, "GET", "/v1/reports?by=link&format=csv", ""); !strings.HasSuffix(got, ",commission_eur,net_profit_eur,net_profit_usd,conversion_rate,"+
 		"earnings_per_click_eur,cost_per_sale_eur,cost_per_sale_usd\nshoes,1,1,0,0,0,2,1,1,0,249.95,5.00,249.95,-5.00,50,20.00,229.95,-5.00,2,249.95,20.00,5.00\n") {
@@ -143,6 +143,32 @@ func TestReviewASaleFromAnInvalidClick(t *testing.T) {
 	n.postback(n.browse("/shoes", 0), "txid=2&payout=10")
 	n.monthOf("2")
 	n.run("conversions", "reject", "--txid", "2").Want(t, exitFailure, "only a sale from an invalid click")
+
+	// A ban holds the commissions of later clicks, but not those of earlier ones.
+	before := n.browse("/shoes", 1)
+	n.call(201, "POST", "/v1/bans", `{"prefix":"127.0.0.1","ttl":"1d"}`)
+	n.eventually("banned", "explain", "http://go.example.com/shoes", "--ip", "127.0.0.1")
+	n.postback(before, "txid=3&payout=10")
+	n.postback(n.browse("/shoes", 2), "txid=4&payout=10")
+	for order, review := range map[string]string{"3": "", "4": "pending"} {
+		n.monthOf(order)
+		n.run("conversions", "show", "--txid", order, "--json").Want(t, exitOK, `"commission":"7.00"`, `"review":"`+review+`"`)
+	}
+	// Only orders 2 and 3 come from clicks that count.
+	n.eventually(`"click_conversions":2,"conversion_rate":1,"earnings_per_click":{"EUR":"10.00"}`, "report", "--by", "link", "--json")
+
+	n.run("conversions", "correct", "--txid", "3", "--rejection-reason", "duplicate").Want(t, exitUsage, "only a rejected conversion has a reason")
+	n.run("conversions", "correct", "--txid", "3", "--status", "rejected", "--rejection-reason", "fraud").Want(t, exitUsage, `is "fraud", want one of refunded,`)
+	n.run("conversions", "correct", "--txid", "3", "--status", "rejected").Want(t, exitOK, "manual")
+	n.run("conversions", "correct", "--txid", "3", "--rejection-reason", "duplicate").Want(t, exitOK)
+	n.run("conversions", "correct", "--txid", "3", "--payout", "0").Want(t, exitOK)
+	n.run("conversions", "correct", "--txid", "2", "--refund", "4").Want(t, exitOK, "originally")
+	n.run("conversions", "correct", "--txid", "2", "--refund", "6").Want(t, exitOK)
+	n.postback(before, "txid=5&payout=10")
+	n.postback(before, "txid=5&status=rejected")
+	for order, reason := range map[string]string{"2": "refunded", "3": "duplicate", "5": "declined"} {
+		n.run("conversions", "show", "--txid", order, "--json").Want(t, exitOK, `"currency":"EUR","rejection_reason":"`+reason+`","original_payout":"10","time"`)
+	}
 }
 
 func TestReportComparesTheVariantsOfASplit(t *testing.T) {

@@ -20,16 +20,18 @@ export const dimensions = new Map([
 export const isTime = (name) => dimensions.get(name)?.kind === "time";
 
 const emptyLabels = {
-  link: "No link (coupon)", tag: "No tag", partner: "No partner", referrer: "Direct", variant: "No variant",
+  link: "No link", tag: "No tag", partner: "No partner", referrer: "Direct", variant: "No variant",
   country: "Unknown", device: "Unknown", os: "Unknown", browser: "Unknown", language: "Unknown",
 };
+// These values stand for conversions that have no click to take a value from.
+const withoutClick = new Map([["(unknown)", "Click not known"], ["(coupon)", "Coupon (no click)"], ["(no click)", "Added manually (no click)"]]);
 const languageNames = new Intl.DisplayNames("en", { type: "language", languageDisplay: "standard" });
 
 /** valueLabel returns the text for a value of a dimension. Hours are shown in the time zone tz. */
 export function valueLabel(name, value, tz) {
   if (value === "other") return "Other";
   if (value === "(none)") return emptyLabels[name] ?? "Not set";
-  if (value === "(unknown)") return "Click not known";
+  if (withoutClick.has(value)) return withoutClick.get(value);
   switch (name) {
     case "hour": return `${day(value, { timeZone: tz, weekday: "short" })} ${clock(value, { timeZone: tz })}`;
     case "day": return day(value, { timeZone: "UTC", weekday: "short" });
@@ -46,7 +48,7 @@ export function valueLabel(name, value, tz) {
 
 /** isSelectable reports whether a report can be restricted to a value of a dimension. */
 export function isSelectable(name, value) {
-  if (value === "other" || value === "(unknown)" || name === "hour") return false;
+  if (value === "other" || withoutClick.has(value) || name === "hour") return false;
   if (dimensions.get(name).kind === "click") return !value.includes(",");
   return value !== "(none)" && !(name === "link" && /^deleted link \d+$/.test(value));
 }

@@ -1,5 +1,5 @@
 import { get } from "../../lib/api.js";
-import { money, percent, plural } from "../../lib/format.js";
+import { count, money, percent, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
 import { route, setParams } from "../../lib/router.js";
@@ -26,7 +26,11 @@ async function loadSummary(period, query, signal) {
 
 function detailOf(total, name) {
   if (name === "visitors") return "estimated";
-  if (name === "conversions" && total.conversion_rate > 0) return `${percent(total.conversion_rate, 2)} of clicks`;
+  if (name === "conversions") {
+    const rate = total.conversion_rate > 0 && `${percent(total.conversion_rate, 2)} of clicks`;
+    return [rate, total.coupon_conversions > 0 && `${count(total.coupon_conversions)} by coupon`].filter(Boolean).join(", ");
+  }
+  if (name === "conversion_rate" && total.click_conversions !== total.conversions) return `${plural(total.click_conversions, "order")} from clicks`;
   if (name === "revenue" && hasAny(total, "pending_revenue")) return `${money(total.pending_revenue)} pending`;
   if ((name === "profit" || name === "net_profit") && total.roi !== undefined) return `ROI ${percent(total.roi, 0)}`;
   return null;
