@@ -112,9 +112,9 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	p.fill("Amount", "5")
 	p.fill("Currency", "eur")
 	p.fill("Holding period in days", "30")
-	p.fill("Subscriptions", "Only the first order earns")
+	p.fill("Subscriptions", "Pay for the first order only")
 	p.click("Save")
-	p.waitText("Earns 5.00 EUR for each sale, payable after 30 days. Renewals don't count.")
+	p.waitText("Earns 5.00 EUR for each sale, payable after 30 days. Subscription renewals earn no commission.")
 
 	// A payment is refused if the amount has changed since it was shown.
 	p.visit("statement?partner=mia-berg", xssPayload)
@@ -132,7 +132,7 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	p.click("Reopen")
 	p.click("Reopen statement")
 	p.wantBalance("5.00 USD", "–", "–")
-	p.waitText("was taken back by admin")
+	p.waitText("the statement was reopened by admin")
 
 	// Without a public host, an invitation opens the partner page on the admin port, until the partner is deleted.
 	p.visit("partner?name=mia-berg", "no public address yet")

@@ -53,12 +53,12 @@ func TestImportSales(t *testing.T) {
 	}
 	p.fill("Save this mapping as", "Our network")
 	p.click("Import 2 rows")
-	p.waitText(xssPayload + ".csv is imported, except for 1 row.")
+	p.waitText(xssPayload + ".csv was imported, except for 1 row.")
 	if got := string(n.call("GET", "/v1/conversions?totals=true", "")); !strings.Contains(got, `"revenue":{"EUR":"3.734"}`) {
 		t.Errorf("the ledger after the import is %s", got)
 	}
 	p.click("Undo")
-	p.waitText("The import is undone.")
+	p.waitText("The import was undone.")
 	if got := string(n.call("GET", "/v1/conversions", "")); strings.Contains(got, "A-1") {
 		t.Errorf("the ledger after the undo is %s", got)
 	}
@@ -99,7 +99,7 @@ func TestImportCosts(t *testing.T) {
 	p.waitLoaded()
 	p.checkAccessibility("import-costs")
 	p.click("Import 1 row")
-	p.waitText("ads.csv is imported.")
+	p.waitText("ads.csv was imported.")
 
 	p.click("Import another file")
 	p.upload("File", "detailed.csv", "Day,Campaign,utm_content,Cost (USD)\n"+day+",winter,video,30.00\n")

@@ -56,7 +56,7 @@ func TestSalesAreFilteredAndExported(t *testing.T) {
 		return p.run(`return (await (await fetch(document.querySelector("a[download='sales.csv']").href)).text()).trim().split("\n").length - 1`)
 	}
 	p.visit("sales")
-	p.wantTerms(map[string]string{"Sales": "464", "Leads": "400", "Rejected": "400", "Revenue": "800.00 EUR 80.00 USD", "Commission": "80.00 EUR"})
+	p.wantTerms(map[string]string{"Sales": "464", "Leads": "400", "Refunded or rejected": "400", "Revenue": "800.00 EUR 80.00 USD", "Commission": "80.00 EUR"})
 	if got := exportedRows(); got != "1264" {
 		t.Errorf("the export of all sales has %s rows, want 1264", got)
 	}
@@ -115,7 +115,7 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 	// Two refunds of the same amount both count.
 	for _, left := range []string{"180.00 USD", "160.00 USD"} {
 		p.click("Refund")
-		p.fill("Refund", "In part")
+		p.fill("Refund", "Partial refund")
 		p.fill("Amount in USD", "201")
 		p.click("Record refund")
 		p.waitText("Enter more than 0, and at most")
@@ -124,7 +124,7 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 		}
 		p.fill("Amount in USD", "20")
 		p.click("Record refund")
-		p.wantTerms(map[string]string{"Revenue": left})
+		p.wantTerms(map[string]string{"Revenue": left + " 200.00 USD"})
 	}
 	p.click("Correct")
 	p.fill("Revenue", "150")
@@ -133,15 +133,44 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 	p.wantTerms(map[string]string{"Revenue": "150.00 USD", "Commission": "15.00 USD"})
 	p.click("Refund")
 	p.click("Record refund")
-	p.waitText("Rejected")
+	p.waitText("Refunded")
+	p.wantTerms(map[string]string{"Revenue": "150.00 USD"})
 	var got []string
 	for _, row := range p.table("History") {
 		got = append(got, strings.Join([]string{row["Status"], row["By"], row["Refund"]}, ","))
 	}
-	want := []string{"Rejected,Accounting,150.00 USD", "Sale,Accounting,", "Sale,Accounting,20.00 USD", "Sale,Accounting,20.00 USD", "Sale,Accounting,"}
+	want := []string{"Refunded,Accounting,150.00 USD", "Sale,Accounting,", "Sale,Accounting,20.00 USD", "Sale,Accounting,20.00 USD", "Sale,Accounting,"}
 	if !slices.Equal(got, want) {
 		t.Errorf("the history is %q, want %q", got, want)
 	}
+
+	// The partner sees the reason for a rejection, but not who gave it.
+	n.call("POST", "/v1/conversions", `{"partner":"mia","txid":"1002","payout":"80"}`)
+	p.visit("sales")
+	p.click("1002")
+	p.click("Correct")
+	p.fill("Status", "Rejected")
+	p.waitText("mia will see this reason")
+	p.fill("Reason", "Duplicate")
+	p.click("Save")
+	p.waitText("This order was already counted.")
+	n.call("PUT", "/v1/stores/shop", `{"kind":"shopify","secret":"`+storeSecret+`"}`)
+	order := shopifyOrder{ID: 1003, Subtotal: 5000, Coupon: "MIA10"}
+	n.sendOrder("shop", order)
+	order.Refunded = order.Subtotal
+	n.sendOrder("shop", order)
+	order = shopifyOrder{ID: 1004, Subtotal: 7000, Coupon: "MIA10"}
+	n.sendOrder("shop", order)
+	n.waitForAttribution()
+	p = openPage(t)
+	p.signInAs(n, n.createToken(`{"partner":"mia"}`))
+	p.click("Orders")
+	p.wantColumn("Sales", "Status", "Sale", "Refunded", "Duplicate This order was already counted.", "Refunded")
+	p.wantColumn("Sales", "Revenue", "70.00 USD", "50.00 USD", "80.00 USD", "150.00 USD")
+	p.checkAccessibility("portal-rejected")
+	p.click("Clicks")
+	p.waitText("Coupon (no click)")
+	p.waitGone("Direct")
 }
 
 func TestHeldCommissionIsReviewed(t *testing.T) {

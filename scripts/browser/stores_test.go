@@ -23,7 +23,7 @@ func (p *page) connectStore(name string) {
 	p.click("Continue")
 	p.fill("Signing secret", storeSecret)
 	p.click("Save secret")
-	p.waitText("The secret is saved.")
+	p.waitText("Secret saved.")
 }
 
 // A shopifyOrder is an order whose number is # followed by its ID. Its amounts are in US cents.
@@ -91,7 +91,7 @@ func TestConnectStore(t *testing.T) {
 	if err := order.events()[0].Send(http.DefaultClient, n.visitor+"/_/stores/My-shop", "wrong", time.Now()); err == nil {
 		t.Error("an event with a wrong signature was accepted")
 	}
-	p.waitText("Failing", "aren't being booked", "signature")
+	p.waitText("Failing", "aren't being tracked", "signature")
 	n.sendOrder("My-shop", order)
 	n.sendOrder("My-shop", shopifyOrder{ID: 1043, Subtotal: 500, Coupon: xssPayload})
 	order.Refunded = 2000
@@ -101,7 +101,7 @@ func TestConnectStore(t *testing.T) {
 	var events []map[string]string
 	eventually(t, func() error {
 		events = p.table("Events")
-		if got := events[0]; got["Partner"] != "mia" || got["Revenue"] != "60.00 USD" || !strings.HasPrefix(got["Result"], "Booked") {
+		if got := events[0]; got["Partner"] != "mia" || got["Revenue"] != "60.00 USD" || !strings.HasPrefix(got["Result"], "Processed") {
 			return fmt.Errorf("the refund is shown as %q", got)
 		}
 		return nil
@@ -112,7 +112,7 @@ func TestConnectStore(t *testing.T) {
 	p.checkAccessibility("store")
 
 	n.call("POST", "/v1/conversions", `{"partner":"mia","txid":"phone-1","payout":"5"}`)
-	p.click("Show its sales")
+	p.click("View sales")
 	p.waitFor(`document.querySelector(".chip")?.textContent === "Store My-shop"`)
 	if rows := p.table("Sales"); len(rows) != 1 || rows[0]["Link"] != "Coupon MIA10" || rows[0]["Commission"] != "6.00 USD" {
 		t.Errorf("the store's sales are %q", rows)
@@ -130,7 +130,7 @@ func TestConnectStore(t *testing.T) {
 	p.click("My-shop")
 	p.click("Disconnect")
 	p.click("Disconnect store")
-	p.waitText("No store is connected.")
+	p.waitText("No stores connected yet.")
 }
 
 func TestConnectNetworkAndResubmitPostbacks(t *testing.T) {

@@ -53,7 +53,7 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 	n.sendOrder("shop", refunded)
 	n.waitForCommissions("49.50")
 	p.click("Sales")
-	p.wantColumn("Sales", "Revenue", "100.00 USD", "49.99 USD", "150.00 USD")
+	p.wantColumn("Sales", "Revenue", "100.00 USD", "49.99 USD", "150.00 USD 200.00 USD")
 	p.wantColumn("Sales", "Partner", "creator-20", "creator-02", "creator-01")
 	p.click("Partners")
 	if rows := p.table("Partners"); len(rows) != 20 || rows[0]["Revenue"] != "150.00 USD" || rows[19]["Commission"] != "29.00 USD" {

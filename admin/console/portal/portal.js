@@ -32,7 +32,7 @@ export function Portal({ user }) {
   const { name: requested, params } = route.use();
   const names = Object.keys(views).filter((name) => user.can[views[name].needs]);
   const current = names.includes(requested) ? requested : names[0];
-  const { View } = views[current] ?? { View: () => html`<${Page} title="No access" description="Ask for a new invitation." />` };
+  const { View } = views[current] ?? { View: () => html`<${Page} title="No access" description="Ask the person who invited you for a new link." />` };
   const error = invitationError.use();
   useLayoutEffect(() => {
     closeDialogs();

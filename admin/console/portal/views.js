@@ -19,7 +19,7 @@ export function Earnings({ user, params }) {
   return html`
     <${Page} title="Earnings" description=${commission && `You earn ${describeTerms(commission)}`}>
       <${Card}><${Loaded} result=${history}>${({ total }) => html`<${Balance} total=${total} />`}<//><//>
-      <${Card} title="Share">
+      <${Card} title="Your links and coupons">
         ${user.can.readLinks && html`<${PartnerLinks} user=${user} limit=${3} moreHref=${href("links")} />`}
         <${Coupons} codes=${coupons.slice(0, 3)} />
       <//>
@@ -31,7 +31,7 @@ export function Earnings({ user, params }) {
 export function Links({ user }) {
   const { coupons } = user.partner;
   return html`
-    <${Page} title="Links" description="Orders count for you when someone follows your link or uses your coupon.">
+    <${Page} title="Links" description="You get credit for an order when the buyer follows your link or uses your coupon.">
       <${Card} title="Your links"><${PartnerLinks} user=${user} /><//>
       ${coupons.length > 0 && html`<${Card} title="Your coupons"><${Coupons} codes=${coupons} /><//>`}
     <//>`;
@@ -51,7 +51,10 @@ export function Clicks({ params }) {
 /** Orders lists the orders that the partner is credited with. */
 export function Orders({ user }) {
   const empty = html`<${Empty} title="No orders yet.">Orders appear here within a minute of being placed.<//>`;
-  return html`<${Page} title="Orders"><${Card} flush><${SalesTable} query=${{}} hide=${["Partner"]} empty=${empty} user=${user} /><//><//>`;
+  return html`
+    <${Page} title="Orders" description="Orders from your links and coupons. Amounts are after refunds.">
+      <${Card} flush><${SalesTable} query=${{}} hide=${["Partner"]} empty=${empty} user=${user} /><//>
+    <//>`;
 }
 
 function Statement({ name, month }) {

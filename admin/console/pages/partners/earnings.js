@@ -28,7 +28,7 @@ export function Balance({ total }) {
   const figure = (label, amounts, detail) => ({ label, value: html`<${Money} amounts=${amounts} />`, detail });
   const items = [
     figure("Payable", total.payable, "Ready to be paid"),
-    figure("Held", total.held, "Not payable yet"),
+    figure("Held", total.held, "In the holding period or under review"),
     figure("Paid", total.paid, "Already paid out"),
   ];
   return html`<div class="balance"><${Stats} items=${items} /></div>`;
@@ -52,7 +52,7 @@ export const totalColumns = [
 export function History({ statements, hrefOf }) {
   const link = (statement) => html`<a href=${hrefOf(statement)}>${monthName(statement.month)}</a>`;
   const columns = [{ title: "Month", class: "nowrap", cell: link }, ...totalColumns];
-  const empty = html`<${Empty} title="No statements yet.">The first one begins with the first sale that earns a commission.<//>`;
+  const empty = html`<${Empty} title="No statements yet.">A statement appears as soon as a sale earns a commission.<//>`;
   return html`<${Table} label="Statements" columns=${columns} rows=${statements} rowKey=${({ month }) => month} empty=${empty} />`;
 }
 
@@ -71,11 +71,14 @@ export function PaymentNotice({ statement: { payment } }) {
   return html`<${Notice} tone="good">${what} on ${day(payment.at)}${payment.by && ` by ${payment.by}`}.${reference}<//>`;
 }
 
-const kinds = { sale: "Sale", renewal: "Renewal", refund: "Refund", correction: "Correction", review: "Review" };
+const kinds = { sale: "Sale", renewal: "Renewal", refund: "Refund", correction: "Correction", review: "Commission approved" };
+
+// A review that takes a commission back has a negative line.
+const kindOf = (line) => (line.kind === "review" && line.commission.startsWith("-") ? "Commission not approved" : kinds[line.kind]);
 
 function LineStatus({ line }) {
   if (line.status !== "held") return line.status === "paid" ? html`<${Badge} tone="good">Paid<//>` : html`<${Badge} tone="info">Payable<//>`;
-  return html`<${Badge} tone="warning">${{ review: "Held for review", click: "Being checked" }[line.held_for] ?? `Held until ${day(line.held_until)}`}<//>`;
+  return html`<${Badge} tone="warning">${{ review: "Held for review", click: "Being verified" }[line.held_for] ?? `Held until ${day(line.held_until)}`}<//>`;
 }
 
 /** Lines is a card with the lines of a result of useStatement. hrefOf optionally returns the address of a line's sale. */
@@ -84,13 +87,13 @@ export function Lines({ pages, hrefOf }) {
   const columns = [
     { title: "Order", cell: (line) => (hrefOf ? html`<a href=${hrefOf(line)}>${order(line)}</a>` : order(line)) },
     { title: "Date", class: "nowrap", cell: (line) => html`<${Time} value=${line.time} />` },
-    { title: "Type", class: "nowrap", cell: (line) => kinds[line.kind] },
+    { title: "Type", class: "nowrap", cell: kindOf },
     { title: "Link or coupon", cell: (line) => line.link || line.coupon || "–" },
     { title: "Revenue", class: "number", cell: (line) => html`<${Money} amounts=${{ [line.currency]: line.revenue }} />` },
     { title: "Rate", class: "number", cell: (line) => line.rate },
     { title: "Commission", class: "number", cell: (line) => html`<${Money} amounts=${{ [line.commission_currency]: line.commission }} />` },
     { title: "Status", class: "nowrap", cell: (line) => html`<${LineStatus} line=${line} />` },
   ];
-  const empty = html`<${Empty} title="No sales in this month." />`;
+  const empty = html`<${Empty} title="No sales for this month." />`;
   return html`<${Card} flush><${Table} label="Sales and refunds" columns=${columns} rows=${pages.data.lines} empty=${empty} /><${Pager} pages=${pages} /><//>`;
 }

@@ -7,7 +7,7 @@ import { toast, toastError } from "../../ui/toast.js";
 import { partnerPath, termsOf } from "./terms.js";
 
 const kinds = [["percent", "Percentage of each sale"], ["amount", "Fixed amount per sale"], ["none", "No commission"]];
-const renewals = [["all", "All renewals earn"], ["limited", "For a limited time"], ["none", "Only the first order earns"]];
+const renewals = [["all", "Pay for every renewal"], ["limited", "Pay for a limited time"], ["none", "Pay for the first order only"]];
 
 /** savePartner changes some settings of a partner from GET /v1/partners. It fails if someone else has changed the partner since. */
 export async function savePartner({ name, settings, revision }, changes) {
@@ -96,7 +96,7 @@ async function createPartner(values) {
 function CommissionFields({ values, editing }) {
   return html`
     <div class="fields">
-      <${SelectField} name="kind" label="Commission" options=${kinds} hint=${editing && "A change applies to sales from now on."} />
+      <${SelectField} name="kind" label="Commission" options=${kinds} hint=${editing && "Changes apply only to future sales."} />
       ${values.kind === "percent" && html`<${TextField} name="commission.percent" label="Percentage" inputmode="decimal" placeholder="10" required />`}
       ${values.kind === "amount" && html`
         <${TextField} name="commission.amount" label="Amount" inputmode="decimal" placeholder="5.00" required />
@@ -105,7 +105,7 @@ function CommissionFields({ values, editing }) {
     ${values.kind !== "none" && html`
       <div class="fields">
         <${TextField} name="commission.hold_days" label="Holding period in days" type="number" min="0" max="365" placeholder="0"
-          hint="Time for refunds to arrive before you pay." />
+          hint="Commissions become payable after this, which leaves time for refunds." />
         <${SelectField} name="renewals" label="Subscriptions" options=${renewals} />
         ${values.renewals === "limited" && html`
           <${TextField} name="commission.renewal_months" label="Months after the first order" type="number" min="1" max="1200" required />`}
@@ -118,7 +118,7 @@ function PartnerDialog({ partner, close }) {
   const save = async (values) => {
     if (!partner) return close(await createPartner(values));
     await savePartner(partner, toChanges(values, initial));
-    toast("The changes are saved.");
+    toast("Changes saved.");
     return close(partner.name);
   };
   const tagsHint = partner ? "Clicks on links with any of these tags count for the partner." : "By default, links that are tagged with the partner's name.";
@@ -127,7 +127,7 @@ function PartnerDialog({ partner, close }) {
       <${Form} form=${form} submit=${partner ? "Save" : "Add partner"} onSubmit=${save} onCancel=${close}>
         ${!partner && html`
           <${TextField} name="name" label="Name" hint="It becomes part of the partner's link, and can't be changed." maxlength="64" required autofocus />
-          <${TextField} name="target" label="Destination URL" hint="Creates a link that tracks sales. Leave it empty if the partner needs none."
+          <${TextField} name="target" label="Destination URL" hint="Creates a link that tracks sales. Leave it empty if the partner only uses coupons."
             inputmode="url" placeholder="https://store.example/" />`}
         <${TextField} name="coupons" label="Coupons" hint="Orders that use one of these codes count for the partner. Separate them with commas." />
         <${CommissionFields} values=${form.values} editing=${Boolean(partner)} />

@@ -52,7 +52,7 @@ function Preview({ result, stale, onImport }) {
   const unpaid = partners.filter((row) => !row.commission && !row.unchanged).length;
   const submit = created > 0 ? `Import ${plural(created, "partner")}` : "Import";
   return html`
-    <${Card} title="Preview" description="Each link is tagged with its partner's name, and passes the click ID on to your store.">
+    <${Card} title="Preview" description="Each link is tagged with its partner's name and set up to track sales.">
       <${Form} submit=${submit} disabled=${stale || rejected > 0 || created === 0} onSubmit=${onImport}>
         ${rejected > 0 && html`<${Notice} tone="bad">${plural(rejected, "row")} can't be imported. Nothing is created until all rows are valid.<//>`}
         <${RowErrors} errors=${errors} />
@@ -102,7 +102,7 @@ function Done({ result, user }) {
     .map((row) => [row.name, row.slug && (shortURL(row, user) || `/${row.slug}`), row.coupons.join(", ")]);
   return html`
     <${Notice} tone="good">${plural(result.created, "partner")} imported.<//>
-    <${Card} title="Invite them" description="The file has each partner's link, coupons and personal invitation link, ready for a mail merge.">
+    <${Card} title="Invite them" description="Download a file with each partner's link, coupons and personal invitation link, ready for a mail merge.">
       <${Loaded} result=${settings}>${() => !host && html`<${HostNotice} onChange=${settings.reload} />`}<//>
       <div class="row">
         <${Button} icon="download" disabled=${!settings.data} onClick=${() => saveInvitations(rows, host)}>Download invitations<//>

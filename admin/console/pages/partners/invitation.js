@@ -64,16 +64,16 @@ export function Invitation({ name }) {
   const revoke = async (action, then) => {
     const body = "The current link stops working, and everyone who has opened it is signed out.";
     const run = () => revokeTokens(invitations).finally(result.reload);
-    const title = `${action} the invitation of ${name}?`;
+    const title = `${action} ${name}'s invitation?`;
     if (await confirmDialog({ title, body, action: `${action} invitation`, danger: action === "Revoke", run })) await then();
   };
   const actions = result.data && (invitations.length === 0 ? html`<${Button} kind="primary" onClick=${invite}>Create invitation link<//>` : html`
     <${Button} onClick=${() => revoke("Renew", invite)}>Renew<//>
-    <${Button} onClick=${() => revoke("Revoke", () => toast("The invitation is revoked."))}>Revoke<//>`);
+    <${Button} onClick=${() => revoke("Revoke", () => toast("Invitation revoked."))}>Revoke<//>`);
   return html`
     <${Card} title="Partner page" actions=${actions}>
       <${Loaded} result=${result}>${() => html`
-        <p class="muted">${invitations.length > 0 ? describeUse(invitations) : "Invite the partner to follow their own clicks, orders and earnings."}</p>
+        <p class="muted">${invitations.length > 0 ? describeUse(invitations) : "Invite the partner to see their own clicks, orders and earnings."}</p>
         ${!host && html`<${HostNotice} onChange=${result.reload} />`}`}
       <//>
     <//>`;

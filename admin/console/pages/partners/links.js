@@ -32,7 +32,7 @@ export function PartnerLinks({ user, limit = 25, moreHref }) {
       ${links.length === 0
         ? html`<p class="muted">You have no links yet.</p>`
         : html`<ul class="shared" aria-label="Links">${links.map((link) => html`<${SharedLink} link=${link} user=${user} />`)}</ul>`}
-      ${links.some((link) => shortURL(link, user) === "") && html`<p class="muted">Ask your contact for the full address of your links.</p>`}
+      ${links.some((link) => shortURL(link, user) === "") && html`<p class="muted">Ask the person who invited you for the full address of your links.</p>`}
       ${moreHref ? more && html`<a href=${moreHref}>View all links</a>` : html`<${Pager} pages=${pages} />`}`}
     <//>`;
 }

@@ -67,7 +67,7 @@ export default function Partners({ params }) {
       <${Loaded} result=${list}>${({ partners, unknown_clicks: { waiting, refused } }) => html`
         ${waiting + refused > 0 && html`
           <${Notice} tone="warning">
-            The clicks of ${plural(waiting + refused, "conversion")} weren't found, so partners that are selected by URL parameters may have missed postbacks.
+            No click was found for ${plural(waiting + refused, "conversion")}, so partners identified by URL parameters may have missed postbacks.
           <//>`}
         ${report.error && html`<${Loaded} result=${report} />`}
         ${report.data && html`<${Warnings} report=${report.data} />`}

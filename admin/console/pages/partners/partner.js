@@ -28,7 +28,7 @@ function describeSelection({ tags, links, params, url, coupons }) {
     pairs.length > 0 && `with ${pairs.join(" and ")}`,
   ];
   if (conditions.some(Boolean)) return `Clicks ${conditions.filter(Boolean).join(", ")} count for this partner.`;
-  return url && !coupons ? "All clicks that no other partner claims count for this partner." : "No clicks count for this partner.";
+  return url && !coupons ? "This partner gets every click that belongs to no other partner." : "No links are assigned to this partner.";
 }
 
 // loadLinks returns the first links of a partner. The API filters by one tag at a time.
@@ -71,7 +71,7 @@ function Statements({ name }) {
 async function remove(name) {
   const removed = await confirmDialog({
     title: `Delete ${name}?`,
-    body: "The partner stops earning and loses access, and waiting postbacks are dropped. Links, sales and statements are kept.",
+    body: "The partner will stop earning commissions and lose access to their page. Unsent postbacks are discarded. Links, sales and statements are kept.",
     action: "Delete partner",
     danger: true,
     // A new partner with the same name would revive the tokens.
@@ -94,7 +94,7 @@ export default function Partner({ params, user }) {
   const description = partner && (terms ? `Earns ${describeTerms(terms)}` : "Earns no commission.");
   return html`
     <${Page} title=${name || "Partner"} description=${description} actions=${actions} back=${{ href: href("partners"), label: "Partners" }}>
-      <${Loaded} result=${list}>${() => !partner ? html`<${Card}><${Empty} title="There is no such partner.">It may have been deleted.<//><//>` : html`
+      <${Loaded} result=${list}>${() => !partner ? html`<${Card}><${Empty} title="Partner not found.">It may have been deleted.<//><//>` : html`
         <${Tabs} label="Partner" tabs=${Object.entries(tabs).map(([key, label]) => ({ label, href: hrefWith({ tab: key }), current: key === tab }))} />
         ${tab === "" && html`<${Overview} partner=${partner} params=${params} user=${user} />`}
         ${tab === "sales" && html`<${Card} flush><${SalesTable} query=${{ partner: name }} hide=${["Partner"]} user=${user} /><//>`}

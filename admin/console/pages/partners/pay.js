@@ -31,7 +31,7 @@ function PayDialog({ statements, total, onChange, close }) {
       }
       throw problem;
     }
-    toast(`${single ? `The statement of ${statements[0].partner} is` : `${plural(statements.length, "statement")} are`} marked as paid.`);
+    toast(`${single ? `${statements[0].partner}'s statement` : plural(statements.length, "statement")} marked as paid.`);
     onChange();
     close();
   };
@@ -48,8 +48,8 @@ function PayDialog({ statements, total, onChange, close }) {
         <${Table} label="Amounts to pay" scroll columns=${columns} rows=${statements} total=${!single && !negative && { partner: "Total", total }} />
         ${negative && html`<${Notice} tone="warning">Negative amounts aren't paid. They are deducted from the partner's next statement.<//>`}
         ${hasAmount(total.held) && html`<${Notice}>${money(total.held)} is still held, and moves to the next statement.<//>`}
-        ${month === currentMonth() && html`<p class="muted">This month isn't over. Its further sales will go to the next statement.</p>`}
-        <${TextField} name="reference" label="Reference" hint="Optional, such as the number of the transfer. Partners can see it." maxlength="200"
+        ${month === currentMonth() && html`<p class="muted">This month isn't over yet. Any further sales will go on next month's statement.</p>`}
+        <${TextField} name="reference" label="Reference" hint="Optional, such as a bank transfer ID. Partners can see it." maxlength="200"
           autofocus=${statements.length < 8} />
       <//>
     <//>`;

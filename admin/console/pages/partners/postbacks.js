@@ -16,7 +16,7 @@ import { partnerPath } from "./terms.js";
 const statuses = { sale: "Sales", lead: "Leads", rejected: "Cancellations and full refunds" };
 const formats = { GET: "GET", POST: "POST with a form", JSON: "POST with JSON" };
 const macroHint =
-  "Use {click_id}, {txid}, {status}, {payout}, {currency}, {sub1} to {sub20}, or {query.NAME}. {payout} is the partner's commission, if it has one.";
+  "Use {click_id}, {txid}, {status}, {payout}, {currency}, {sub1} to {sub20}, or {query.NAME}. {payout} is the partner's commission, if they earn one.";
 
 const formatOf = (settings) => (settings.body ? "JSON" : settings.method);
 const newSecret = () => `whsec_${btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(32))))}`;
@@ -65,7 +65,7 @@ function PostbackDialog({ partner, close }) {
   return html`
     <${Dialog} title="Outgoing postbacks" wide onClose=${close}>
       <${Form} form=${form} submit="Save" onSubmit=${save} onCancel=${close}>
-        <${TextField} name="url" label="Postback URL" hint="${macroHint} An empty URL turns postbacks off." inputmode="url" autofocus
+        <${TextField} name="url" label="Postback URL" hint="${macroHint} Leave it empty to turn postbacks off." inputmode="url" autofocus
           placeholder="https://partner.example/postback?cid={sub1}&sum={payout}" />
         <${SelectField} name="format" label="Request" options=${Object.entries(formats)} />
         ${values.format === "JSON" && html`
@@ -75,7 +75,7 @@ function PostbackDialog({ partner, close }) {
           ${Object.entries(statuses).map(([name, label]) => html`<${CheckboxField} name=${name} label=${label} />`)}
         </fieldset>
         <${Section} title="Authentication" open=${values.signed || values.headers.length > 0}>
-          <p class="muted">The values of headers are stored encrypted, and are never shown again.</p>
+          <p class="muted">Header values are stored encrypted, and won't be shown again.</p>
           <${HeaderFields} rows=${values.headers} onChange=${(headers) => form.set({ headers })} />
           <${CheckboxField} name="signed" label="Sign the postbacks" hint="The partner can verify them with a Standard Webhooks library." />
           ${values.signed && !settings.secret && html`
@@ -114,7 +114,7 @@ function Refused({ partner: { name, refused }, onResent }) {
     { title: "Amount", class: "number", cell: (postback) => html`<${Money} amounts=${{ [postback.currency]: postback.payout }} />` },
     { title: "Response", cell: (postback) => postback.answer },
   ];
-  const empty = html`<${Empty} title="None of them can be sent again." />`;
+  const empty = html`<${Empty} title="No postbacks to resend." />`;
   const actions = html`<${Button} onClick=${resend}>Resend all<//>`;
   return html`
     <${Card} flush title="Refused postbacks" description="Fix the cause, and then send them again." actions=${actions}>

@@ -19,8 +19,8 @@ const reopen = ({ partner, month, payment }) => confirmDialog({
 });
 
 const describeReopened = (payment) =>
-  `A payment of ${money(payment.amount)} that ${payment.by} recorded on ${day(payment.at)} ` +
-  `was taken back by ${payment.reopened_by} on ${day(payment.reopened_at)}.`;
+  `${money(payment.amount)} was marked as paid on ${day(payment.at)} by ${payment.by}. ` +
+  `On ${day(payment.reopened_at)}, the statement was reopened by ${payment.reopened_by}.`;
 
 /** Statement shows the lines of one partner in one month. */
 export default function Statement({ params }) {

@@ -15,8 +15,8 @@ export function describeTerms(terms) {
   const months = terms.renewal_months;
   return [
     `${rateOf(terms)} ${terms.percent ? "of" : "for"} each sale${terms.hold_days ? `, payable after ${plural(terms.hold_days, "day")}` : ""}.`,
-    months === 0 && "Renewals don't count.",
-    months > 0 && `Renewals count for ${plural(months, "month")}.`,
+    months === 0 && "Subscription renewals earn no commission.",
+    months > 0 && `Subscription renewals earn a commission for ${plural(months, "month")}.`,
   ].filter(Boolean).join(" ");
 }
 

@@ -12,7 +12,7 @@ const creditOptions = [["partner", "A partner or their coupon"], ["link", "A lin
 const creditHints = {
   partner: "The partner earns their commission on it.",
   link: "If the link belongs to a partner, they earn their commission on it.",
-  click: "The sale gets the click's link, partner and campaign.",
+  click: "The sale counts for that click's link, partner and campaign.",
 };
 
 function AddSaleDialog({ close }) {
@@ -33,13 +33,13 @@ function AddSaleDialog({ close }) {
   return html`
     <${Dialog} title="Add a sale" onClose=${close}>
       <${Form} form=${form} submit="Add sale" onSubmit=${add} onCancel=${close}>
-        <p class="muted">For an order that no store or network has reported, such as one by phone. It counts from now.</p>
+        <p class="muted">Add an order that no store or network has reported, such as a phone order. It will be dated today.</p>
         <${TextField} name="txid" label="Order number" maxlength="128" required=${credit !== "click"} autofocus />
         <div class="fields">
           <${AmountField} name="payout" label="Revenue" required=${form.values.status === "sale"} />
           <${CurrencyField} name="currency" none=${usual} />
         </div>
-        <${SelectField} name="status" label="Status" options=${statusOptions.slice(0, 2)} hint="A lead is not paid or approved yet, and earns no commission." />
+        <${SelectField} name="status" label="Status" options=${statusOptions.slice(0, 2)} hint="A lead is an order that isn't paid or confirmed yet. It earns no commission." />
         <${SelectField} name="credit" label="Credit it to" options=${creditOptions} hint=${creditHints[credit]} />
         ${credit === "click"
           ? html`<${TextField} name="click_id" label="Click ID" required />`

@@ -40,11 +40,11 @@ function CostOptions({ mapping, field }) {
   const { value: filter = "", onChange: setFilter } = field("filter");
   const simple = filter.match(sourceFilter);
   return html`
-    <${TextField} label="Ad account" maxlength="255" ...${field("source")} hint="A later file of this account replaces its costs for the same days." />
+    <${TextField} label="Ad account" maxlength="255" ...${field("source")} hint="A new import for this account replaces its costs for the same days." />
     ${simple
       ? html`<${TextField} label="Only clicks with the UTM source" placeholder="Any source" value=${simple[1]}
           onChange=${(text) => setFilter(text && `utm_source:${text.replaceAll(",", "")}`)}
-          hint="Such as google, if campaigns on several platforms share a name." />`
+          hint="For example, google. Use this if campaigns on different platforms have the same name." />`
       : html`<${TextField} label="Only clicks with" ...${field("filter")} />`}
     <${SelectField} label="Time zone of the account" options=${zones.map((zone) => [zone === "UTC" ? "" : zone, zone.replaceAll("_", " ")])} ...${field("tz")}
       value=${mapping.tz === "UTC" ? "" : mapping.tz} />
@@ -62,7 +62,7 @@ export function Options({ kind, mapping, onChange }) {
     <div class="fields">
       ${kind.name === "costs" && html`<${CostOptions} mapping=${mapping} field=${field} />`}
       <${CurrencyField} label="Currency of the amounts" none="From the file, or the default" current=${mapping.currency} ...${field("currency")} />
-      <${SelectField} label="Decimal sign" options=${decimals} ...${field("decimal")} />
+      <${SelectField} label="Decimal separator" options=${decimals} ...${field("decimal")} />
       ${Object.entries(mapping.statuses ?? {}).map(([word, status]) => html`
         <${SelectField} label="“${word}” means" options=${meanings} value=${status} onChange=${setStatus(word)} />`)}
     </div>

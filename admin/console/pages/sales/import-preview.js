@@ -53,5 +53,5 @@ export function Outcome({ kind, result, removing, onChoose }) {
     <${Stats} items=${items} />
     ${result.totals && html`<${Table} label="Totals in the file" columns=${columns} rows=${result.totals} />`}
     ${result.notices.map(notice)}
-    ${result.rejected > 0 && html`<h3>Rows with errors, which are left out</h3><${RowErrors} errors=${errors} total=${result.rejected} />`}`;
+    ${result.rejected > 0 && html`<h3>Rows skipped because of errors</h3><${RowErrors} errors=${errors} total=${result.rejected} />`}`;
 }

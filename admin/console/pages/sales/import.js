@@ -87,7 +87,7 @@ function Preview({ kind, file, mapping, setMapping, onDone }) {
     ${refusal && html`<${Question} advice=${readAdvice(refusal.message, kind.fieldLabel)} onChoose=${!result.loading && setMapping} />`}
     ${preview && html`<${RowQuestions} kind=${kind} errors=${preview.errors} onChoose=${setMapping} />`}
     ${(preview?.columns || header?.length > 0) && html`
-      <${Card} title="Columns" description="Which column of the file holds what."
+      <${Card} title="Columns" description="Match the file's columns to the right fields."
         actions=${html`<${Button} onClick=${() => setMapping({})}>Reset<//>`}>
         <${Columns} kind=${kind} preview=${preview} header=${header} mapping=${mapping} onChange=${setMapping} />
       <//>`}
@@ -109,13 +109,13 @@ function Done({ kind, file, result, onRestart }) {
   const actions = html`
     <div class="form-actions">
       <${Button} onClick=${onRestart}>Import another file<//>
-      <${Button} kind="primary" href=${kind.back.href}>Show ${kind.back.label.toLowerCase()}<//>
+      <${Button} kind="primary" href=${kind.back.href}>View ${kind.back.label.toLowerCase()}<//>
     </div>`;
   if (undone) {
-    const skipped = undone.left_total > 0 && ` ${plural(undone.left_total, "entry has", "entries have")} changed again since, and stayed unchanged.`;
-    return html`<${Notice} tone=${skipped ? "warning" : "good"}>The import is undone.${skipped}<//>${actions}`;
+    const skipped = undone.left_total > 0 && ` ${plural(undone.left_total, "entry has", "entries have")} been edited since, and couldn't be undone.`;
+    return html`<${Notice} tone=${skipped ? "warning" : "good"}>The import was undone.${skipped}<//>${actions}`;
   }
-  const summary = result.removing ? `The costs of ${file.name} are removed` : `${file.name} is imported`;
+  const summary = result.removing ? `The costs in ${file.name} were removed` : `${file.name} was imported`;
   return html`
     <${Notice} tone=${result.rejected > 0 ? "warning" : "good"} action=${result.change && html`<${Button} onClick=${undo}>Undo<//>`}>
       ${summary}${result.rejected > 0 && `, except for ${plural(result.rejected, "row")}`}.

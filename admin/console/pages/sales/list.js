@@ -17,7 +17,7 @@ import { loadUnresolved } from "./postback-log.js";
 import { orderName, saleHref, SalesTable } from "./table.js";
 import { SalesTabs } from "./tabs.js";
 
-const statusFilters = [["", "Any status"], ["sale", "Sales"], ["lead", "Leads"], ["rejected", "Rejected"], ["held", "Held for review"]];
+const statusFilters = [["", "Any status"], ["sale", "Sales"], ["lead", "Leads"], ["rejected", "Refunded or rejected"], ["held", "Held for review"]];
 const noPartner = { label: "No partner", params: { partner: "(none)" } };
 
 // readFilters returns the API's parameters for the filters in the address, apart from the period.
@@ -61,7 +61,7 @@ function Totals({ totals }) {
   const items = [
     { label: "Sales", value: count(totals.sales) },
     { label: "Leads", value: count(totals.leads) },
-    { label: "Rejected", value: count(totals.rejected) },
+    { label: "Refunded or rejected", value: count(totals.rejected) },
     { label: "Revenue", value: html`<${Money} amounts=${totals.revenue} />`, detail: pending && "Including leads" },
     pending && { label: "Revenue from leads", value: html`<${Money} amounts=${totals.pending_revenue} />` },
     { label: "Commission", value: html`<${Money} amounts=${totals.commission} />` },
@@ -80,14 +80,14 @@ function Attention({ showsHeld, user }) {
       <//>`}
     ${held > 0 && user.can.admin && !showsHeld && html`
       <${Notice} action=${html`<${Button} href=${href("sales", { review: "held" })}>Review<//>`}>
-        Some commissions are held for review, because their clicks were marked as invalid.
+        Some commissions are held for review, because the sales came from clicks that were flagged as invalid.
       <//>`}`;
 }
 
 function NoSales({ filtered, searching, user }) {
   if (filtered) {
     const clear = html`<${Button} href=${href("sales")}>Clear filters<//>`;
-    return html`<${Empty} title="No sales match." action=${clear}>${searching && "The search needs a whole order number or click ID."}<//>`;
+    return html`<${Empty} title="No sales match." action=${clear}>${searching && "Enter the complete order number or click ID."}<//>`;
   }
   const connect = user.can.admin && html`<${Button} href=${href("sources")}>Connect a store or network<//>`;
   return html`<${Empty} title="No sales yet." action=${connect}>Sales appear here as soon as a store or an affiliate network reports them.<//>`;
@@ -125,7 +125,7 @@ export default function Sales({ params, user }) {
   const filtered = period.name !== "all" || Object.values(filters).some(Boolean);
   const empty = html`<${NoSales} filtered=${filtered} searching=${Boolean(filters.search)} user=${user} />`;
   return html`
-    <${Page} title="Sales" description="Every order in its current state, by the day it was first reported." actions=${actions}>
+    <${Page} title="Sales" description="All sales and leads, newest first. Amounts are after refunds." actions=${actions}>
       <${SalesTabs} current="sales" />
       <${Attention} showsHeld=${filters.held} user=${user} />
       <${Card}><${Loaded} result=${totals}>${(page) => html`<${Totals} totals=${page.totals} />`}<//><//>

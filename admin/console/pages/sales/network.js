@@ -29,7 +29,7 @@ function NetworkForm({ networks, onCreate, close }) {
       <p class="muted">An affiliate network or tracker reports each sale by calling a postback URL.</p>
       <${SelectField} name="network" label="Network" required options=${[["", "Choose a network…"], ...networks.map(({ name, title }) => [name, title])]} />
       <${TextField} name="name" label="Name" maxlength="64" placeholder=${network === otherNetwork ? "" : network?.title} required=${network === otherNetwork}
-        hint="Shown as the sender of its postbacks." />
+        hint="Identifies this network in the list of received postbacks." />
       ${network && !network.has_currency && html`
         <${CurrencyField} name="currency" none="The default currency" hint="${network.title} doesn't send the currency in which it pays you." />`}
     <//>`;
@@ -46,7 +46,7 @@ function Instructions({ network, token, currency, close }) {
         <${CopyField} label="the postback URL" value="${base}&${network.query}${currency ? `&currency=${currency}` : ""}" />
         <${Notice} tone="warning">Copy it now. It contains a secret token, and can't be shown again.<//>
         ${network.note && html`<p>${network.note}</p>`}
-        ${!network.has_txid && html`<p>The URL has no order number, so a click's second sale replaces its first, unless the settings add them up.</p>`}`,
+        ${!network.has_txid && html`<p>This network sends no order number, so a second sale from a click replaces the first. You can change that in Settings.</p>`}`,
     },
     {
       title: "Pass the click ID to the network",
@@ -58,7 +58,7 @@ function Instructions({ network, token, currency, close }) {
       title: "Check the first sale",
       body: html`
         <p><${ExternalLink} href=${testURL}>Send a test sale<//>, which is never counted. It appears under Received postbacks.</p>
-        ${network.unconfirmed && html`<p>Check the first real sale there too. Not confirmed by the network's documentation: ${network.unconfirmed}.</p>`}`,
+        ${network.unconfirmed && html`<p>Check the first real sale there too. These haven't been verified with the network: ${network.unconfirmed}.</p>`}`,
     },
   ];
   return html`<${Steps} steps=${steps} /><div class="form-actions"><button type="button" class="primary" onClick=${close}>Done</button></div>`;

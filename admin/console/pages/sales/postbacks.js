@@ -15,9 +15,10 @@ import { isUnresolved, loadPostbacks, maxPostbacks } from "./postback-log.js";
 import { statusOptions } from "./table.js";
 import { SalesTabs } from "./tabs.js";
 
-const results = new Map([["refused", "Refused"], ["booked", "Booked"], ["duplicate", "Duplicate"], ["ignored", "Ignored"], ["test", "Test"]]);
+const results = new Map([["refused", "Refused"], ["booked", "Accepted"], ["duplicate", "Duplicate"], ["ignored", "Ignored"], ["test", "Test"]]);
 const pageSize = 100;
 
+const resultOf = (postback) => (postback.retried ? "resubmitted" : postback.result);
 const resultName = (postback) => (postback.retried ? "Resubmitted" : results.get(postback.result));
 
 // The amount of a refused postback may be any text, so it is shown as it was sent.
@@ -46,7 +47,7 @@ function Result({ postback }) {
 }
 
 function exportPostbacks(postbacks, sender) {
-  const row = (p) => [p.time, p.txid, p.click_id, p.link && linkName(p.link), p.status, p.payout, p.currency, resultName(p).toLowerCase(), p.reason, sender(p)];
+  const row = (p) => [p.time, p.txid, p.click_id, p.link && linkName(p.link), p.status, p.payout, p.currency, resultOf(p), p.reason, sender(p)];
   saveCSV("postbacks.csv", [["time", "order", "click_id", "link", "status", "payout", "currency", "result", "reason", "sender"], ...postbacks.map(row)]);
 }
 
@@ -81,16 +82,16 @@ export default function Postbacks({ params, user }) {
     ${user.can.admin && unresolved.length > 1 && html`
       <${Button} kind="primary" onClick=${() => retry(unresolved)}>Resubmit all ${count(unresolved.length)}<//>`}`;
   const connect = user.can.admin && !result && html`<${Button} href=${href("sources")}>Connect a network<//>`;
-  const empty = html`<${Empty} title="None in the last 30 days." action=${connect}>A postback is a call in which an affiliate network reports a sale.<//>`;
+  const empty = html`<${Empty} title="No postbacks in the last 30 days." action=${connect}>Networks send a postback to report each sale.<//>`;
   return html`
     <${Page} title="Sales" description="What networks reported in the last 30 days, with the latest result for each order." actions=${actions}>
       <${SalesTabs} current="postbacks" />
-      ${unresolved.length > 0 && html`<${Notice}>Few networks send a refused postback again. Fix the cause, and then resubmit it here.<//>`}
+      ${unresolved.length > 0 && html`<${Notice}>Most networks don't retry a refused postback. Fix the cause, and then resubmit it here.<//>`}
       <${Card} flush>
         <div class="toolbar">
           <${SelectField} label="Result" hideLabel options=${[["", "Any result"], ...results]} value=${result}
             onChange=${(next) => setParams({ result: next })} />
-          ${clickID && html`<${Button} href=${href("postbacks", { result })}>Show all clicks<//>`}
+          ${clickID && html`<${Button} href=${href("postbacks", { result })}>Show all postbacks<//>`}
         </div>
         <${Loaded} result=${log}>${({ missingNodes, truncated }) => html`
           <${MissingNodes} nodes=${missingNodes} what="postbacks" />

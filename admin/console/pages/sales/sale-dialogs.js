@@ -6,7 +6,7 @@ import { confirmDialog, Dialog, openDialog } from "../../ui/dialog.js";
 import { Form, SelectField, useForm } from "../../ui/form.js";
 import { Notice } from "../../ui/page.js";
 import { AmountField, CurrencyField } from "./fields.js";
-import { statusOptions } from "./table.js";
+import { rejections, statusOptions } from "./table.js";
 
 /** salePath returns the API path of a sale, or of one of its actions. It keeps an empty order number, which also identifies a sale. */
 export const salePath = (sale, action = "") => `/v1/conversions/${encodeURIComponent(sale.click_id)}${action}?txid=${encodeURIComponent(sale.txid)}`;
@@ -17,21 +17,26 @@ function RefundDialog({ sale, close }) {
   const [id] = useState(() => crypto.getRandomValues(new Uint32Array(3)).join("-"));
   const partial = form.values.extent === "part";
   const refund = async (values) => close(await patch(salePath(sale), { refund: partial ? values.refund.trim() : sale.payout, refund_id: id }));
-  const options = [["full", `In full: ${amount(sale.payout, sale.currency)}`], ["part", "In part"]];
+  const options = [["full", `Full refund (${amount(sale.payout, sale.currency)})`], ["part", "Partial refund"]];
   return html`
     <${Dialog} title="Record a refund" onClose=${close}>
       <${Form} form=${form} submit="Record refund" onSubmit=${refund} onCancel=${close}>
-        <p class="muted">This lowers the revenue, and any commission that depends on it. It doesn't pay the buyer back.</p>
-        ${sale.store && html`<${Notice}>${sale.store} reports its refunds by itself. Record one here only if it was made outside the store.<//>`}
+        <p class="muted">This lowers the sale's revenue and commission. It doesn't send money to the buyer.</p>
+        ${sale.store && html`<${Notice}>${sale.store} reports its refunds automatically. Record one here only if it was made outside the store.<//>`}
         <${SelectField} name="extent" label="Refund" options=${options} />
         ${partial && html`<${AmountField} name="refund" label="Amount in ${sale.currency}" hint="Without tax and shipping." required autofocus />`}
       <//>
     <//>`;
 }
 
+const reasonOptions = ["refunded", "canceled", "payment_failed", "disputed", "duplicate", "ineligible"].map((name) => [name, rejections[name].label]);
+
 function CorrectDialog({ sale, close }) {
-  const form = useForm({ status: sale.status, payout: sale.payout, currency: sale.currency });
-  const correct = async (values) => {
+  const reason = reasonOptions.some(([name]) => name === sale.rejection_reason) ? sale.rejection_reason : "";
+  const form = useForm({ status: sale.status, payout: sale.payout, currency: sale.currency, rejection_reason: reason });
+  const rejected = form.values.status === "rejected";
+  const correct = async ({ rejection_reason, ...others }) => {
+    const values = rejected && rejection_reason ? { ...others, rejection_reason } : others;
     // Only the changed fields are sent, so that the others keep any value that was reported in the meantime.
     const changed = Object.entries(values).map(([name, value]) => [name, value.trim()]).filter(([name, value]) => value !== sale[name]);
     close(changed.length > 0 && (await patch(salePath(sale), Object.fromEntries(changed))));
@@ -39,12 +44,15 @@ function CorrectDialog({ sale, close }) {
   return html`
     <${Dialog} title="Correct the sale" onClose=${close}>
       <${Form} form=${form} submit="Save" onSubmit=${correct} onCancel=${close}>
-        <p class="muted">The correction is saved as a new version with your name. A later report from the store or network can change it again.</p>
+        <p class="muted">Your change is saved in the sale's history, with your name. A later update from the store or network can replace it.</p>
         <div class="fields">
           <${AmountField} name="payout" label="Revenue" required autofocus />
           <${CurrencyField} name="currency" current=${sale.currency} />
         </div>
         <${SelectField} name="status" label="Status" options=${statusOptions} />
+        ${rejected && html`
+          <${SelectField} name="rejection_reason" label="Reason" options=${[!reason && ["", "Don't give a reason"], ...reasonOptions]}
+            hint=${sale.partner && `${sale.partner} will see this reason on their partner page.`} />`}
       <//>
     <//>`;
 }
@@ -60,7 +68,9 @@ export function confirmReview(sale, decision) {
   const approves = decision === "approved";
   return confirmDialog({
     title: approves ? "Approve the commission?" : "Reject the commission?",
-    body: approves ? `${sale.partner} earns the commission on this sale.` : `${sale.partner} earns nothing on this sale. Its revenue still counts.`,
+    body: approves
+      ? `${sale.partner} will earn the commission on this sale.`
+      : `${sale.partner} will earn nothing on this sale, and will see that the commission wasn't approved. The revenue still counts.`,
     action: approves ? "Approve" : "Reject",
     danger: !approves,
     run: () => post(salePath(sale, "/review"), { decision }),

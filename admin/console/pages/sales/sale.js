@@ -11,7 +11,7 @@ import { Money, Time } from "../../ui/values.js";
 import { dimensions, valueLabel } from "../reports/dimensions.js";
 import { CountryCredit } from "../reports/notes.js";
 import { confirmReview, openCorrectDialog, openRefundDialog, salePath } from "./sale-dialogs.js";
-import { orderName, PartnerName, Payout, SaleLink, SaleStatus, sourceName } from "./table.js";
+import { explainStatus, orderName, PartnerName, Payout, SaleLink, SaleStatus, sourceName } from "./table.js";
 
 // A sale that was credited by a coupon or by hand has a placeholder instead of a click ID.
 const hasClick = (sale) => !/^coupon.{16}$/.test(sale.click_id);
@@ -23,7 +23,7 @@ function describeTerms(terms) {
 
 function Figures({ sale }) {
   const items = [
-    { label: "Revenue", value: html`<${Payout} sale=${sale} />` },
+    { label: "Revenue", value: html`<${Payout} sale=${sale} />`, detail: explainStatus(sale) },
     sale.commission && {
       label: "Commission", value: html`<${Money} amounts=${{ [sale.commission_currency]: sale.commission }} />`,
       detail: sale.commission_terms && describeTerms(sale.commission_terms),
@@ -41,7 +41,7 @@ function Review({ sale, user, onReview }) {
   return html`
     <${Notice} tone=${sale.review === "pending" ? "warning" : "info"}>
       <div class="row spread">
-        <span>The fraud policy marked this sale's click as invalid. The commission ${state}.</span>
+        <span>This sale came from a click that was flagged as invalid. The commission ${state}.</span>
         ${user.can.admin && html`<div class="row">${button("approved", "Approve commission")}${button("rejected", "Reject commission")}</div>`}
       </div>
     <//>`;
@@ -55,7 +55,7 @@ function Order({ sale, user }) {
     ["Link", sale.slug && html`<${SaleLink} sale=${sale} user=${user} />`],
     ["Partner", sale.partner ? html`<${PartnerName} name=${sale.partner} user=${user} />` : !user.bound && "None"],
     ["Coupon", sale.coupon],
-    ["Kind", sale.renewal && "Renewal of a subscription"],
+    ["Type", sale.renewal && "Subscription renewal"],
     ["Other IDs", otherIDs.join(", ")],
   ];
   return html`<${Card} title="Order"><${Details} items=${items} /><//>`;
@@ -63,7 +63,7 @@ function Order({ sale, user }) {
 
 function Click({ sale }) {
   if (!hasClick(sale)) {
-    return html`<${Card} title="Click"><p class="muted">This sale has no click. It was credited ${sale.coupon ? "by its coupon" : "by hand"}.</p><//>`;
+    return html`<${Card} title="Click"><p class="muted">This sale has no click. It ${sale.coupon ? "came from a coupon" : "was added manually"}.</p><//>`;
   }
   const values = [...dimensions].filter(([name]) => sale.click?.[name]).map(([name, { title }]) => [title, valueLabel(name, sale.click[name])]);
   return html`
@@ -76,6 +76,8 @@ function Click({ sale }) {
 }
 
 function Versions({ sale }) {
+  // A partial refund has a column of its own here.
+  const revenue = (version) => html`<${Payout} sale=${version.status === "rejected" ? version : { ...version, original_payout: "" }} />`;
   const columns = [
     { title: "Date", class: "nowrap", cell: (version) => (version.time ? html`<${Time} value=${version.time} />` : "Unknown") },
     { title: "Status", cell: (version) => html`<${SaleStatus} sale=${version} />` },
@@ -84,7 +86,7 @@ function Versions({ sale }) {
     sale.versions.some((version) => version.refund) && {
       title: "Refund", class: "number", cell: (version) => version.refund && html`<${Money} amounts=${{ [version.currency]: version.refund }} />`,
     },
-    { title: "Revenue", class: "number", cell: (version) => html`<${Payout} sale=${version} />` },
+    { title: "Revenue", class: "number", cell: revenue },
   ];
   return html`<${Card} title="History" flush><${Table} label="History" columns=${columns} rows=${sale.versions.toReversed()} /><//>`;
 }
@@ -100,10 +102,10 @@ export default function Sale({ params, user }) {
     result.reload();
   };
   const actions = sale && user.can.admin && html`
-    <${Button} onClick=${() => change(openCorrectDialog(sale), "The sale is corrected.")}>Correct<//>
+    <${Button} onClick=${() => change(openCorrectDialog(sale), "Sale updated.")}>Correct<//>
     ${sale.status !== "rejected" && /[1-9]/.test(sale.payout) && html`
-      <${Button} onClick=${() => change(openRefundDialog(sale), "The refund is recorded.")}>Refund<//>`}`;
-  const review = (decision) => change(confirmReview(sale, decision), `The commission is ${decision}.`);
+      <${Button} onClick=${() => change(openRefundDialog(sale), "Refund recorded.")}>Refund<//>`}`;
+  const review = (decision) => change(confirmReview(sale, decision), `Commission ${decision}.`);
   return html`
     <${Page} title=${sale?.txid ? `Order ${orderName(sale)}` : "Sale"} back=${{ href: href("sales"), label: "Sales" }} actions=${actions}
       badge=${sale && html`<${SaleStatus} sale=${sale} />`}>

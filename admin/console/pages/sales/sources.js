@@ -46,9 +46,9 @@ function Stores() {
     { title: "Status", cell: (store) => html`<${StoreHealth} store=${store} />` },
     { title: "Last event", class: "nowrap", cell: (store) => html`<${Time} value=${store.last_event_at} format=${ago} />` },
   ];
-  const empty = html`<${Empty} title="No store is connected.">Connecting Shopify, WooCommerce or Stripe takes a few minutes, and needs no app or plugin.<//>`;
+  const empty = html`<${Empty} title="No stores connected yet.">Connecting Shopify, WooCommerce or Stripe takes a few minutes, and needs no app or plugin.<//>`;
   return html`
-    <${Card} title="Stores" description="Your own store reports its orders and refunds, which are credited by click or by coupon." flush
+    <${Card} title="Stores" description="Track your store's orders and refunds, and credit them to the right link or coupon." flush
       actions=${html`<${Button} kind="primary" icon="plus" onClick=${connect}>Connect a store<//>`}>
       <${Loaded} result=${result}>${({ stores, missing_nodes }) => html`
         <${MissingNodes} nodes=${missing_nodes} what="recent events" />
@@ -68,7 +68,7 @@ function Networks({ user }) {
   const disconnect = async (token) => {
     const done = await confirmDialog({
       title: `Disconnect ${tokenName(token)}?`,
-      body: "Its sales stay, but its postback URL stops working. This can't be undone.",
+      body: "Past sales are kept, but the network's postback URL will stop working. This can't be undone.",
       action: "Disconnect network",
       danger: true,
       run: () => del(`/v1/tokens/${encodeURIComponent(token.id)}`),
@@ -88,7 +88,7 @@ function Networks({ user }) {
   const actions = html`<${Button} href=${href("postbacks")}>Received postbacks<//><${Button} icon="plus" onClick=${connect}>Connect a network<//>`;
   const empty = html`<${Empty} title="No network is connected.">Turnout has ready-made postback URLs for Awin, impact.com, Everflow and others.<//>`;
   return html`
-    <${Card} title="Affiliate networks" description="A network reports the sales that you earn from other stores." actions=${actions} flush>
+    <${Card} title="Affiliate networks" description="Track what you earn as an affiliate of other stores." actions=${actions} flush>
       <${Loaded} result=${result}>${({ tokens, missing_nodes }) => html`
         <${MissingNodes} nodes=${missing_nodes} what="recent postbacks" />
         <${Table} label="Networks" columns=${columns} rows=${tokens.filter(isNetwork)} rowKey=${(token) => token.id} empty=${empty} />`}

@@ -11,17 +11,17 @@ import { toast } from "../../ui/toast.js";
 export const storeKinds = {
   shopify: {
     title: "Shopify",
-    webhook: "In Shopify, open Settings → Notifications → Webhooks. Create one webhook for each event below, in the format JSON and with this URL.",
+    webhook: "In Shopify, open Settings → Notifications → Webhooks. Create one webhook for each event below, with the format set to JSON and this URL.",
     events: { "orders/paid": "Order payment", "orders/updated": "Order update", "orders/cancelled": "Order cancellation" },
     secret: "Shopify shows it below the list of webhooks.",
-    script: "Orders in the same visit as the click are credited without it. For later visits, add it to the <head> in your theme's theme.liquid.",
+    script: "Without it, an order counts only if it is placed in the same visit. Add it to the <head> of your theme.liquid file.",
   },
   woocommerce: {
     title: "WooCommerce",
     webhook: "In WordPress, open WooCommerce → Settings → Advanced → Webhooks. Add one active webhook for each topic below, with this delivery URL.",
     events: { "order.created": "Order created", "order.updated": "Order updated", "subscription.created": "Subscription created, if you sell subscriptions" },
-    secret: "Choose a long random text. Save it here, and enter it as the secret of each webhook.",
-    script: "Orders in the same visit as the click are credited without it. For later visits, add it to the <head> of every page.",
+    secret: "Generate a secret and save it here. Then paste it into the Secret field of each webhook.",
+    script: "Without it, an order counts only if it is placed in the same visit. Add it to the <head> of every page.",
   },
   stripe: {
     title: "Stripe",
@@ -50,7 +50,7 @@ function SecretForm({ store, onSaved }) {
   const save = async () => {
     await put(storePath(store.name), { kind: store.kind, secret: secret.trim() }, { headers: { "If-Match": "*" } });
     form.set({ secret: "", generated: secret === generated ? generated : "" });
-    toast("The secret is saved.");
+    toast("Secret saved.");
     onSaved();
   };
   const generate = () => {
@@ -91,7 +91,7 @@ export function StoreSetup({ store, user, onSaved }) {
     {
       title: "Optional: add the script to your store",
       body: html`
-        <p>The script remembers the click in your store's own cookie. ${kind.script}</p>
+        <p>The script remembers the click for buyers who come back later. ${kind.script}</p>
         ${webhook ? html`<${CopyField} label="the script" value=${script} />` : html`<p class="muted">It appears here once the public address is set.</p>`}`,
     },
     {

@@ -19,13 +19,13 @@ const [usualLimit, maxLimit] = [50, 1000];
 
 // The explanation of an outcome is shown if the event has no reason of its own.
 const outcomes = {
-  booked: { label: "Booked", tone: "good" },
+  booked: { label: "Processed", tone: "good" },
   duplicate: { label: "No change", explanation: "The sale was already up to date." },
-  recorded: { label: "Kept", explanation: "This is kept until its order arrives." },
-  unattributed: { label: "Not credited", explanation: "The order has no click ID and no partner's coupon." },
+  recorded: { label: "Awaiting order", explanation: "This will be applied once its order arrives." },
+  unattributed: { label: "Not credited", explanation: "The order didn't come from one of your links or a partner's coupon." },
   ignored: { label: "Ignored", explanation: "Turnout doesn't use this event." },
   test: { label: "Test", tone: "info", explanation: "Orders in test mode are never counted." },
-  waiting: { label: "Waiting", tone: "warning", explanation: "The event is stored, and will be booked shortly." },
+  waiting: { label: "Waiting", tone: "warning", explanation: "The event is saved, and will be processed shortly." },
   invalid: { label: "Unreadable", tone: "bad" },
   refused: { label: "Refused", tone: "bad" },
 };
@@ -58,7 +58,7 @@ function Events({ name, params, user }) {
     : html`<${Empty} title="Waiting for the first event…">It appears here a moment after the store sends it.<//>`;
   const options = [["", "Any result"], ...Object.entries(outcomes).map(([value, { label }]) => [value, label])];
   return html`
-    <${Card} title="Events" description="The store's latest events, and what became of each. This list updates by itself." flush>
+    <${Card} title="Events" description="The latest orders and refunds that the store sent. This list updates automatically." flush>
       <div class="toolbar">
         <${TextField} type="search" label="Order number" hideLabel placeholder="Order number" value=${params.get("order")}
           onChange=${(text) => setParams({ order: text }, { replace: true })} />
@@ -78,8 +78,8 @@ function Connection({ store, params, user, reload }) {
   const [isNew] = useState(!store.last_event_at || !store.has_secret);
   const setup = html`<${StoreSetup} store=${store} user=${user} onSaved=${reload} />`;
   return html`
-    ${store.problem && html`<${Notice} tone="bad">Orders from this store aren't being booked: ${store.problem}<//>`}
-    ${store.waiting > 0 && !store.problem && html`<${Notice}>${plural(store.waiting, "event is", "events are")} waiting to be booked.<//>`}
+    ${store.problem && html`<${Notice} tone="bad">Orders from this store aren't being tracked: ${store.problem}<//>`}
+    ${store.waiting > 0 && !store.problem && html`<${Notice}>${plural(store.waiting, "event is", "events are")} waiting to be processed.<//>`}
     ${isNew && html`<${Card} title="Connect ${storeKinds[store.kind].title}">${setup}<//>`}
     ${!isNew && html`
       <div class="store-setup">
@@ -97,23 +97,23 @@ export default function Store({ params, user }) {
   const disconnect = async () => {
     const done = await confirmDialog({
       title: `Disconnect ${name}?`,
-      body: "Its sales stay, but new orders and refunds are no longer booked. Also remove the webhooks in the store.",
+      body: "Past sales are kept, but new orders and refunds won't be tracked. Remember to delete the webhooks in the store too.",
       action: "Disconnect store",
       danger: true,
       run: () => del(storePath(name)),
     });
     if (!done) return;
-    toast(`${name} is disconnected.`);
+    toast(`${name} was disconnected.`);
     navigate(href("sources"));
   };
-  const actions = store && html`<${Button} href=${href("sales", { store: name })}>Show its sales<//><${Button} onClick=${disconnect}>Disconnect<//>`;
+  const actions = store && html`<${Button} href=${href("sales", { store: name })}>View sales<//><${Button} onClick=${disconnect}>Disconnect<//>`;
   const description = store && `${storeKinds[store.kind].title}${store.last_event_at ? ` · last event ${ago(store.last_event_at)}` : ""}`;
   return html`
     <${Page} title=${name || "Store"} description=${description} back=${{ href: href("sources"), label: "Stores and networks" }} actions=${actions}
       badge=${store && html`<${StoreHealth} store=${store} />`}>
       <${Loaded} result=${result}>${() => store
         ? html`<${Connection} key=${name} store=${store} params=${params} user=${user} reload=${result.reload} />`
-        : html`<${Empty} title="There is no store with this name." />`}
+        : html`<${Empty} title="Store not found." />`}
       <//>
     <//>`;
 }

@@ -1,5 +1,5 @@
 import { get } from "../../lib/api.js";
-import { amount, linkName } from "../../lib/format.js";
+import { linkName } from "../../lib/format.js";
 import { html } from "../../lib/preact.js";
 import { href, linkHref } from "../../lib/router.js";
 import { Badge, Empty, Loaded } from "../../ui/page.js";
@@ -10,7 +10,7 @@ import { Money, Time } from "../../ui/values.js";
 /** statusOptions lists the statuses of a sale for a SelectField. */
 export const statusOptions = [["sale", "Sale"], ["lead", "Lead"], ["rejected", "Rejected"]];
 
-const sourceNames = { postback: "Postback", import: "File import", manual: "By hand", store: "Store", unknown: "Unknown" };
+const sourceNames = { postback: "Postback", import: "File import", manual: "Manual entry", store: "Store", unknown: "Unknown" };
 
 /** sourceName describes how a sale, or one of its versions, was reported. */
 export const sourceName = (source, store) => (source === "store" && store) || sourceNames[source];
@@ -21,17 +21,38 @@ export const orderName = (sale) => sale.order_number || sale.txid || "No order n
 /** saleHref returns the address of a sale's page. */
 export const saleHref = (sale) => href("sale", { click_id: sale.click_id, txid: sale.txid });
 
+/** rejections has the label of each reason for a rejection, and an explanation if it needs one. Partners see both. */
+export const rejections = {
+  refunded: { label: "Refunded" },
+  canceled: { label: "Canceled" },
+  payment_failed: { label: "Payment failed" },
+  disputed: { label: "Chargeback", explanation: "The buyer's bank reversed the payment." },
+  duplicate: { label: "Duplicate", explanation: "This order was already counted." },
+  ineligible: { label: "Not eligible", explanation: "The program's terms don't cover this order." },
+  manual: { label: "Rejected", explanation: "The program's manager rejected this order." },
+  declined: { label: "Rejected", explanation: "The seller canceled or declined this order." },
+};
+
 /** SaleStatus shows the status of a sale or of a version, and whether its commission needs a review. */
 export function SaleStatus({ sale }) {
   const tone = { sale: "good", lead: "info" }[sale.status];
-  const label = new Map(statusOptions).get(sale.status);
+  const label = rejections[sale.rejection_reason]?.label ?? new Map(statusOptions).get(sale.status);
   return html`<${Badge} tone=${tone}>${label}<//>${sale.review === "pending" && html` <${Badge} tone="warning">Held for review<//>`}`;
 }
 
-/** Payout shows the amount of a sale or of a version. That of a rejected one doesn't count, and is struck out. */
+/** explainStatus returns a sentence about a sale whose status alone doesn't show why it earns less or nothing. */
+export function explainStatus(sale) {
+  if (sale.status === "rejected") return rejections[sale.rejection_reason]?.explanation;
+  if (sale.review === "rejected") return "The commission wasn't approved.";
+  if (sale.status === "lead") return "Not paid or confirmed yet.";
+  return sale.original_payout && (/[1-9]/.test(sale.payout) ? "Partly refunded." : "Fully refunded.");
+}
+
+/** Payout shows the amount of a sale or of a version. If it was refunded or rejected, its original amount is struck out. */
 export function Payout({ sale }) {
-  const shown = html`<${Money} amounts=${{ [sale.currency]: sale.payout }} />`;
-  return sale.status === "rejected" ? html`<s class="muted" title="${amount(sale.payout, sale.currency)} is not counted">${shown}</s>` : shown;
+  const show = (decimal) => html`<${Money} amounts=${{ [sale.currency]: decimal }} />`;
+  const original = sale.original_payout && html`<s class="original-amount" title="Original amount">${show(sale.original_payout)}</s>`;
+  return sale.status === "rejected" ? original || "–" : html`${show(sale.payout)}${original}`;
 }
 
 /** SaleLink names the link of a sale, or else its coupon. */
@@ -46,10 +67,11 @@ export const PartnerName = ({ name, user }) => (name && user.can.admin ? html`<a
 function columnsFor(sales, user) {
   const order = (sale) => (user.can.readClicks && !user.partner ? html`<a href=${saleHref(sale)}>${orderName(sale)}</a>` : orderName(sale));
   const commission = (sale) => html`<${Money} amounts=${sale.commission ? { [sale.commission_currency]: sale.commission } : null} />`;
+  const status = (sale) => html`<${SaleStatus} sale=${sale} />${explainStatus(sale) && html`<div class="status-reason">${explainStatus(sale)}</div>`}`;
   return [
     { title: "Order", cell: order },
     { title: "Date", class: "nowrap", cell: (sale) => html`<${Time} value=${sale.time} />` },
-    { title: "Status", class: "nowrap", cell: (sale) => html`<${SaleStatus} sale=${sale} />` },
+    { title: "Status", class: "nowrap", cell: status },
     { title: "Link", cell: (sale) => html`<${SaleLink} sale=${sale} user=${user} />` },
     !user.partner && sales.some((sale) => sale.partner) && { title: "Partner", cell: (sale) => html`<${PartnerName} name=${sale.partner} user=${user} />` },
     !user.partner && { title: "Source", class: "sale-source", cell: (sale) => sale.store || sourceName(sale.source) },
