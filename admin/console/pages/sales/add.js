@@ -39,7 +39,8 @@ function AddSaleDialog({ close }) {
           <${AmountField} name="payout" label="Revenue" required=${form.values.status === "sale"} />
           <${CurrencyField} name="currency" none=${usual} />
         </div>
-        <${SelectField} name="status" label="Status" options=${statusOptions.slice(0, 2)} hint="A lead is an order that isn't paid or confirmed yet. It earns no commission." />
+        <${SelectField} name="status" label="Status" options=${statusOptions.slice(0, 2)}
+          hint="A lead is an order that isn't paid or confirmed yet. It earns no commission." />
         <${SelectField} name="credit" label="Credit it to" options=${creditOptions} hint=${creditHints[credit]} />
         ${credit === "click"
           ? html`<${TextField} name="click_id" label="Click ID" required />`

@@ -46,7 +46,8 @@ function Instructions({ network, token, currency, close }) {
         <${CopyField} label="the postback URL" value="${base}&${network.query}${currency ? `&currency=${currency}` : ""}" />
         <${Notice} tone="warning">Copy it now. It contains a secret token, and can't be shown again.<//>
         ${network.note && html`<p>${network.note}</p>`}
-        ${!network.has_txid && html`<p>This network sends no order number, so a second sale from a click replaces the first. You can change that in Settings.</p>`}`,
+        ${!network.has_txid && html`
+          <p>This network sends no order number, so a second sale from a click replaces the first. You can change that in Settings.</p>`}`,
     },
     {
       title: "Pass the click ID to the network",
