@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/nginx"
+	"turnout/internal/advice"
 )
 
 // importLinks imports the file of links in the request body and responds with the counts.
@@ -87,6 +89,7 @@ func (r *request) authorizeSettings(domain string) error {
 		return nil
 	}
 	p := api.NewProblem(api.KindForbidden, "the file's links need different settings for the domain %q; to change them, you need a token with the scope %s", domain, api.ScopeAdmin)
+	p.Advice = &advice.Advice{Summary: fmt.Sprintf("the file's links need different settings for the domain %q, so an admin has to import it", domain)}
 	p.Scopes = toStrings(adminOnly)
 	return p
 }
@@ -121,9 +124,10 @@ func importProblem(err error, res *api.ImportResult, dryRun bool) error {
 	switch {
 	case errors.As(err, &format):
 		p = api.NewProblem(api.KindBadFile, "%s; %s", err, outcome)
-		p.Line, p.Header = format.Line, format.Header
+		p.Line, p.Header, p.Advice = format.Line, format.Header, format.Advice()
 	case errors.Is(err, nginx.ErrUsageMismatch):
 		p = api.NewProblem(api.KindRejectedLines, "%s; %s", err, outcome)
+		p.Advice = cmp.Or(advice.Of(err), &advice.Advice{Summary: err.Error()})
 	case errors.As(err, &option):
 		// With format=auto, the options can be checked only after the format has been detected.
 		p = badOption(option, "")

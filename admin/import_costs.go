@@ -10,6 +10,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/clicklog/reports/columns"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/raftstore/state/costs"
 )
@@ -44,7 +45,9 @@ func (s *Server) importCosts(w *response, r *request) error {
 	s.opts.Logger.Info("import of costs", "by", r.caller.id, "dry_run", o.DryRun, "remove", o.Remove, "booked", n.Booked, "changed", n.Changed,
 		"duplicates", n.Duplicates, "ignored", n.Ignored, "rejected", n.Rejected, "error", err)
 	if errors.Is(err, costs.ErrFull) {
-		return api.NewProblem(api.KindTooLarge, "%s; remove those of a file with remove=true", err)
+		p := api.NewProblem(api.KindTooLarge, "%s; remove those of a file with remove=true", err)
+		p.Advice = &advice.Advice{Summary: err.Error(), Choices: []advice.Choice{advice.Set("remove", "true")}}
+		return p
 	}
 	if err != nil {
 		return tableProblem(err)

@@ -89,7 +89,7 @@ func tableProblem(err error) error {
 	switch {
 	case errors.As(err, &format):
 		p := api.NewProblem(api.KindBadFile, "%s", err)
-		p.Line, p.Header = format.Line, format.Header
+		p.Line, p.Header, p.Advice = format.Line, format.Header, format.Advice()
 		return p
 	case isBodyError(err):
 		return api.NewProblem(api.KindIncompleteBody, "%s; repeat the import; nothing is booked twice", err)

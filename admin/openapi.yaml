@@ -4354,6 +4354,30 @@ components:
           slug: {type: string, description: Slug of that entry}
           notice: {type: string}
           times: {type: integer, description: How many entries this is about}
+          advice: {$ref: '#/components/schemas/Advice'}
+    Advice:
+      type: object
+      description: 'The structured form of a message about an imported file, for clients that show buttons instead of parameters. If it is absent, the message can be shown as it is'
+      additionalProperties: false
+      required: [summary]
+      properties:
+        summary: {type: string, description: 'The message without its line, its field and any parameters'}
+        field: {type: string, description: The field whose value is at fault}
+        code:
+          type: string
+          description: Identifies some messages. More codes may be added
+          enum: [missing-column, misspelled-column, skipped-columns, name-taken]
+        choices:
+          type: array
+          description: Alternative parameters with which to repeat the import
+          items:
+            type: object
+            additionalProperties: false
+            required: [parameter]
+            properties:
+              parameter: {type: string, description: 'A query parameter of the import, such as `decimal`'}
+              value: {type: string, description: Absent if only the user knows it}
+              field: {type: string, description: 'Only for `column`, whose value is then the name of a column: send `column=FIELD=VALUE`'}
     TableColumns:
       type: array
       description: The columns of a table that were used, in file order; absent for other files
@@ -4392,6 +4416,7 @@ components:
           line: {type: integer, minimum: 1}
           slug: {type: string}
           error: {type: string}
+          advice: {$ref: '#/components/schemas/Advice'}
     BulkEdit:
       type: object
       description: Either `links` or `search`, and at least one action
@@ -5237,6 +5262,7 @@ components:
         value: {type: string, description: The first 256 bytes of its value}
         line: {type: integer, minimum: 1}
         header: {type: array, description: The column names of a table that was refused because of its columns, items: {type: string}}
+        advice: {$ref: '#/components/schemas/Advice'}
         column: {type: integer, minimum: 1}
         revision: {type: integer, minimum: 1, description: 'Only for `precondition-failed`: the current revision; absent if there is none, or it is unknown'}
         scopes: {type: array, items: {$ref: '#/components/schemas/Scope'}, description: You need one of these}

@@ -105,14 +105,14 @@ var allowedImports = map[string][]string{
 	},
 	"node/sales/conversionfiles": {
 		"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "clicklog/click", "internal/money", "node/sales/intake",
-		"node/sales/moneytable", "raftstore/link", "raftstore/state/conversions", "redirect", "redirect/postback",
+		"node/sales/moneytable", "raftstore/link", "raftstore/state/conversions", "redirect", "redirect/postback", "internal/advice",
 	},
-	"node/sales/moneytable": {"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "internal/money"},
+	"node/sales/moneytable": {"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "internal/money", "internal/advice"},
 	"node/sales/costfiles": {
 		"internal/ascii", "internal/calendar", "raftstore/state/record",
 		"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "clicklog/click",
 		"clicklog/reports/columns", "internal/money", "node/sales/attribution", "raftstore",
-		"raftstore/link", "raftstore/state/costs", "node/sales/moneytable",
+		"raftstore/link", "raftstore/state/costs", "node/sales/moneytable", "internal/advice",
 	},
 	"node/sales/delivery": {
 		"admin/api",
@@ -167,45 +167,45 @@ var allowedImports = map[string][]string{
 		"internal/units", "raftstore", "raftstore/link", "raftstore/policy",
 		"raftstore/state/bans", "raftstore/state/conversions", "raftstore/state/costs",
 		"raftstore/state/history", "raftstore/state/limits", "raftstore/state/partners",
-		"raftstore/state/mappings", "raftstore/state/record", "raftstore/state/targets", "redirect/explain",
+		"raftstore/state/mappings", "raftstore/state/record", "raftstore/state/targets", "redirect/explain", "internal/advice",
 	},
 	"admin/api": {
 		"raftstore/state/statements",
 		"clicklog", "clicklog/stats", "internal/excerpt", "internal/money", "internal/units",
 		"raftstore", "raftstore/link", "raftstore/state/conversions", "raftstore/state/costs",
-		"raftstore/state/partners", "internal/commission",
+		"raftstore/state/partners", "internal/commission", "internal/advice",
 	},
 	"admin/bulk":     {"admin/api", "raftstore", "raftstore/link"},
 	"admin/linklist": {"admin/api", "raftstore", "raftstore/link", "raftstore/state/record"},
 	"admin/importer": {
 		"admin/api", "admin/linkfile", "admin/linkfile/entry", "admin/linkfile/nginx",
-		"internal/background", "raftstore", "raftstore/link", "raftstore/state/history",
+		"internal/background", "raftstore", "raftstore/link", "raftstore/state/history", "internal/advice",
 	},
 	"admin/linkfile": {
 		"admin/linkfile/apache", "admin/linkfile/entry", "admin/linkfile/nginx",
-		"admin/linkfile/services", "admin/linkfile/sheet", "raftstore/link",
+		"admin/linkfile/services", "admin/linkfile/sheet", "raftstore/link", "internal/advice",
 	},
 	"admin/linkfile/apache": {
-		"admin/linkfile/entry", "admin/linkfile/pcre", "raftstore/link",
+		"admin/linkfile/entry", "admin/linkfile/pcre", "raftstore/link", "internal/advice",
 	},
 	"admin/linkfile/entry": {
-		"admin/linkfile/pcre", "internal/charset", "internal/excerpt", "raftstore/link",
+		"admin/linkfile/pcre", "internal/charset", "internal/excerpt", "raftstore/link", "internal/advice",
 	},
 	"admin/linkfile/nginx": {
-		"admin/linkfile/entry", "admin/linkfile/pcre", "raftstore/link",
+		"admin/linkfile/entry", "admin/linkfile/pcre", "raftstore/link", "internal/advice",
 	},
 	"admin/linkfile/pcre": {"raftstore/link"},
 	"admin/linkfile/services": {
 		"admin/linkfile/apache", "admin/linkfile/entry", "admin/linkfile/pcre",
-		"admin/linkfile/sheet", "raftstore/link",
+		"admin/linkfile/sheet", "raftstore/link", "internal/advice",
 	},
-	"admin/linkfile/sheet":           {"admin/linkfile/entry", "internal/ascii", "internal/money", "raftstore/link"},
+	"admin/linkfile/sheet":           {"admin/linkfile/entry", "internal/ascii", "internal/money", "raftstore/link", "internal/advice"},
 	"admin/linkfile/sheet/sheettest": {"admin/linkfile/entry", "admin/linkfile/sheet"},
 	"admin/sso":                      {"internal/excerpt", "raftstore/link"},
 	"admin/sso/ssotest":              {},
 	"admin/partnerfile": {
 		"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "internal/commission", "internal/money", "raftstore", "raftstore/link",
-		"raftstore/state/partners",
+		"raftstore/state/partners", "internal/advice",
 	},
 	"admin/reporting": {
 		"admin/linkfile/sheet", "raftstore/state/statements",
@@ -355,6 +355,7 @@ var allowedImports = map[string][]string{
 	"raftstore/transport": {"raftstore/raftlog"},
 
 	// Utility packages.
+	"internal/advice":     {"internal/strictjson"},
 	"internal/ascii":      {},
 	"internal/background": {},
 	"internal/boltcheck":  {},

@@ -1,6 +1,9 @@
 package api
 
-import "turnout/raftstore/link"
+import (
+	"turnout/internal/advice"
+	"turnout/raftstore/link"
+)
 
 // An ImportResult reports what a link import did or, in a dry run, would do. A link is counted
 // once, even if several lines have its key.
@@ -43,6 +46,8 @@ type LineError struct {
 	Line  int    `json:"line"`
 	Slug  string `json:"slug"`
 	Error string `json:"error"`
+
+	Advice *advice.Advice `json:"advice,omitempty"` // nil if Error names no field or parameter
 }
 
 // A Notice reports that part of a file was interpreted in a way that the user may not expect. It is
@@ -52,6 +57,8 @@ type Notice struct {
 	Slug   string `json:"slug,omitempty"` // slug of the first affected entry
 	Notice string `json:"notice"`
 	Times  int    `json:"times"` // number of affected entries
+
+	Advice *advice.Advice `json:"advice,omitempty"` // nil if Notice can be shown as it is
 }
 
 // A SettingsChange describes how an import changed a domain's settings to suit the file's links.

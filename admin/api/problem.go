@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"turnout/internal/advice"
 	"turnout/internal/excerpt"
 )
 
@@ -98,6 +99,9 @@ type Problem struct {
 
 	// Header lists the column names of a table that was refused because of its columns.
 	Header []string `json:"header,omitempty"`
+
+	// Advice is the structured form of Detail, for a problem with an imported file.
+	Advice *advice.Advice `json:"advice,omitempty"`
 
 	// Revision is the resource's current revision after a failed precondition. It is 0 if the
 	// resource doesn't exist.

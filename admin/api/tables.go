@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/raftstore/state/costs"
 )
@@ -128,16 +129,21 @@ func (r *TableImportResult) Reject(line int, err error) {
 	r.Rejected++
 	at, _ := slices.BinarySearchFunc(r.Errors, line+1, func(e LineError, line int) int { return e.Line - line })
 	if at < MaxListed {
-		r.Errors = slices.Insert(r.Errors[:min(len(r.Errors), MaxListed-1)], at, LineError{Line: line, Error: err.Error()})
+		r.Errors = slices.Insert(r.Errors[:min(len(r.Errors), MaxListed-1)], at, LineError{Line: line, Error: err.Error(), Advice: advice.Of(err)})
 	}
 }
 
 // Note adds a notice about one row, or increments the count of an equal notice.
-func (r *TableImportResult) Note(line int, text string) {
+func (r *TableImportResult) Note(line int, text string) { r.note(line, text, nil) }
+
+// Advise is like Note for a notice that has advice.
+func (r *TableImportResult) Advise(line int, m *advice.Message) { r.note(line, m.Error(), &m.Advice) }
+
+func (r *TableImportResult) note(line int, text string, a *advice.Advice) {
 	if i := slices.IndexFunc(r.Notices, func(n Notice) bool { return n.Notice == text }); i >= 0 {
 		r.Notices[i].Times++
 	} else if len(r.Notices) < MaxListed {
-		r.Notices = append(r.Notices, Notice{Line: line, Notice: text, Times: 1})
+		r.Notices = append(r.Notices, Notice{Line: line, Notice: text, Times: 1, Advice: a})
 	}
 }
 

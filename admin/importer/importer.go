@@ -33,6 +33,7 @@ import (
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/nginx"
+	"turnout/internal/advice"
 	"turnout/internal/background"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
@@ -224,7 +225,7 @@ func (in *Importer) collectNotices(r *linkfile.Reader) {
 	}
 	in.result.Notices = []api.Notice{}
 	for _, n := range r.Notices() {
-		in.result.Notices = append(in.result.Notices, api.Notice{Line: n.Line, Slug: api.Clip(n.Slug), Notice: n.Text, Times: n.Times})
+		in.result.Notices = append(in.result.Notices, api.Notice{Line: n.Line, Slug: api.Clip(n.Slug), Notice: n.Text, Times: n.Times, Advice: n.Advice})
 	}
 	if in.duplicateRows.Times > 0 {
 		in.result.Notices = append(in.result.Notices, in.duplicateRows)
@@ -338,5 +339,5 @@ func appendLineError(list []api.LineError, it linkfile.Item, err error) []api.Li
 		return list
 	}
 	text := strings.ReplaceAll(err.Error(), "\n", "; ") // errors.Join separates errors with newlines
-	return append(list, api.LineError{File: it.File, Line: it.Line, Slug: api.Clip(it.Slug), Error: text})
+	return append(list, api.LineError{File: it.File, Line: it.Line, Slug: api.Clip(it.Slug), Error: text, Advice: advice.Of(err)})
 }

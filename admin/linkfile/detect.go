@@ -11,6 +11,7 @@ import (
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/services"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 )
 
 // Detect returns the format of a text file, or [Auto] if it isn't recognized or is ambiguous. The
@@ -93,16 +94,18 @@ func firstMatch(h *entry.Head, eligible func(*definition) bool) Format {
 // error asks for the format and explains how they differ.
 func chooseFormat(o *Options, difference string, candidates ...Format) (Format, error) {
 	var names []string
+	var choices []advice.Choice
 	chosen := candidates[0] // if no candidate supports the options, the caller reports that for this one
 	for _, f := range candidates {
 		if options := f.withoutUnusedTime(*o); f.checkOptions(&options) == nil {
 			chosen, names = f, append(names, "format="+f.String())
+			choices = append(choices, advice.Set("format", f.String()))
 		}
 	}
 	if len(names) <= 1 {
 		return chosen, nil
 	}
-	return Auto, &entry.FormatError{Line: 1, Problem: fmt.Sprintf("the file fits several formats, which differ %s; set %s", difference, strings.Join(names, " or "))}
+	return Auto, entry.NewFormatError(1, advice.Newf("the file fits several formats, which differ %s", difference).InText("; set %s", strings.Join(names, " or ")).Offer(choices...))
 }
 
 // checkFormat returns an error if the file clearly isn't in format f. One such error is more useful

@@ -14,6 +14,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -257,7 +258,7 @@ func (r *ndjsonDecoder) endPage() error {
 		return &entry.FormatError{Line: r.Line, Problem: "the file ends before its object does"}
 	}
 	if nextCursor.Match(rest) {
-		r.Note(r.Line, "", "the file has only one page of the links; turnout export writes all of them")
+		r.Advise(r.Line, "", advice.Newf("the file has only one page of the links").InText("; turnout export writes all of them").InSummary("; an export has all of them"))
 	}
 	return io.EOF
 }

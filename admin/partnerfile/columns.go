@@ -13,6 +13,7 @@ import (
 	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 )
 
 // columnNames lists the usual names of each field's column, best first.
@@ -79,22 +80,22 @@ func openTable(src sheet.Source, o *Options) (*table, error) {
 		return nil, errors.Join(&entry.FormatError{Line: t.Line, Problem: "the columns have no names; add a first row such as Name, Coupon, Commission, URL"}, t.Close())
 	}
 	t.columns = findColumns(t.Names, o, guesses)
-	if problem := t.missingColumn(o); problem != "" {
-		return nil, errors.Join(&entry.FormatError{Line: t.Line, Problem: problem, Header: t.Names}, t.Close())
+	if problem := t.missingColumn(o); problem != nil {
+		return nil, errors.Join(entry.NewFormatError(t.Line, problem).WithHeader(t.Names), t.Close())
 	}
 	return t, nil
 }
 
-func (t *table) missingColumn(o *Options) (problem string) {
+func (t *table) missingColumn(o *Options) error {
 	for field, name := range o.Columns {
 		if _, found := t.columns[field]; !found {
-			return fmt.Sprintf("there is no column %q for the %s", api.Clip(name), field)
+			return fmt.Errorf("there is no column %q for the %s", api.Clip(name), field)
 		}
 	}
 	if _, found := t.columns["name"]; !found {
-		return "no column has the partners' names; choose it with column=name=NAME"
+		return advice.Newf("no column has the partners' names").InText("; choose it with column=name=NAME").WithCode(advice.MissingColumn).Offer(advice.Column("name", ""))
 	}
-	return ""
+	return nil
 }
 
 // findColumns returns the index of each field's column. The options take precedence over the guesses,

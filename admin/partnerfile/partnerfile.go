@@ -17,6 +17,7 @@ import (
 	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/partners"
@@ -89,14 +90,14 @@ func Read(store Store, src sheet.Source, o Options) (_ *Plan, err error) {
 		}
 		if err != nil {
 			p.Rejected++
-			p.Errors = append(p.Errors, api.LineError{Line: line, Error: err.Error()})
+			p.Errors = append(p.Errors, api.LineError{Line: line, Error: err.Error(), Advice: advice.Of(err)})
 		}
 	}
 	if len(p.Partners)+p.Rejected == 0 {
 		return nil, &entry.FormatError{Line: t.Line, Problem: "there are no rows below the column names", Header: t.Names}
 	}
 	for _, n := range t.Notices() {
-		p.Notices = append(p.Notices, api.Notice{Line: max(n.Line-t.addedLines, 1), Notice: n.Text, Times: 1})
+		p.Notices = append(p.Notices, api.Notice{Line: max(n.Line-t.addedLines, 1), Notice: n.Text, Times: 1, Advice: n.Advice})
 	}
 	return p, nil
 }
@@ -156,16 +157,16 @@ func (p *Plan) checkPartner(name string, partner *partners.Partner) (isNew bool,
 	if e, exists := p.existing[name]; exists {
 		old := &e.Partner
 		if !slices.Contains(old.Tags, name) || !slices.Equal(old.Coupons, partner.Coupons) || !reflect.DeepEqual(old.Terms(), partner.Commission) {
-			return false, fmt.Errorf("the partner %s already exists with other tags, coupons or terms; remove this row, or choose another name", name)
+			return false, advice.Newf("the partner %s already exists with other tags, coupons or terms; remove this row, or choose another name", name).WithCode(advice.NameTaken)
 		}
 		return false, nil
 	}
 	for other, e := range p.existing {
 		if strings.EqualFold(other, name) {
-			return false, fmt.Errorf("the partner %s already exists; remove this row, or choose another name", other)
+			return false, advice.Newf("the partner %s already exists; remove this row, or choose another name", other).WithCode(advice.NameTaken)
 		}
 		if slices.Contains(e.Partner.Tags, name) {
-			return false, fmt.Errorf("the links with the tag %s already belong to the partner %s; choose another name", name, other)
+			return false, advice.Newf("the links with the tag %s already belong to the partner %s; choose another name", name, other).WithCode(advice.NameTaken)
 		}
 	}
 	for _, code := range partner.Coupons {
@@ -200,7 +201,7 @@ func (p *Plan) newLink(v *api.ImportedPartner, label string) (*link.Link, error)
 	case err != nil:
 		return nil, err
 	case old.Target != l.Target || !slices.Contains(old.Tags, v.Name):
-		return nil, fmt.Errorf("the link /%s already exists with another destination or tag; choose another name, or add a column for the slug", api.Clip(l.Slug))
+		return nil, advice.Newf("the link /%s already exists with another destination or tag; choose another name, or add a column for the slug", api.Clip(l.Slug)).WithCode(advice.NameTaken)
 	}
 	return nil, nil
 }

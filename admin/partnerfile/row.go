@@ -12,6 +12,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/internal/commission"
 	"turnout/internal/money"
 	"turnout/raftstore/state/partners"
@@ -37,7 +38,7 @@ func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.Imp
 		text  *string
 	}{{"name", &label}, {"coupon", &coupons}, {"slug", &v.Slug}} {
 		if *f.text, err = t.cell(row, f.field).Identifier(); err != nil {
-			return v, "", fmt.Errorf("%s: %w", f.field, err)
+			return v, "", advice.InField(f.field, err)
 		}
 	}
 	if v.Name, err = partnerName(label); err != nil {
@@ -49,7 +50,7 @@ func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.Imp
 	}
 	target, err := t.cell(row, "target").Address()
 	if err != nil {
-		return v, "", fmt.Errorf("destination: %w", err)
+		return v, "", advice.InField("target", err)
 	}
 	switch target = cmp.Or(target, strings.TrimSpace(o.Target)); {
 	case target != "":
@@ -85,7 +86,7 @@ func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commis
 // default currency, if it can.
 func parseRate(c *sheet.Cell, column, currency string) (*commission.Terms, error) {
 	if c.Err != nil {
-		return nil, fmt.Errorf("commission: %w", c.Err)
+		return nil, advice.InField("commission", c.Err)
 	}
 	if c.Text == "" {
 		return nil, nil

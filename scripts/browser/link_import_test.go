@@ -33,9 +33,8 @@ func TestImportLinks(t *testing.T) {
 	if got := []string{p.term("New"), p.term("Updated"), p.term("Rows with errors")}; !slices.Equal(got, []string{"1", "1", "1"}) {
 		t.Errorf("the preview counts %q new, updated and invalid rows, want one of each", got)
 	}
-	if text := p.run(`return document.querySelector("main").innerText`); strings.Contains(text, "column=") {
-		t.Errorf("the page names a parameter of the API:\n%s", text)
-	}
+	p.waitText("Destination URL: ")
+	p.wantNoParameters()
 	p.checkAccessibility("import")
 	n.wantLinks("tag=summer", 0)
 	p.click("Import 2 links")
@@ -58,4 +57,17 @@ func TestImportLinks(t *testing.T) {
 	p.click("Undo import")
 	p.confirmUndo()
 	n.wantLinks("slug=old", 1)
+
+	// Where the API's messages name parameters, the page has buttons.
+	p.upload("File", "typo.csv", "slug,target,notte\nboots,https://shop.example/boots,Warm\n")
+	p.answer("may be misspelled", "Use “notte” as Note")
+	p.waitText("Import 1 link")
+	p.upload("File", "nginx.conf", "map $uri $new {\n/boots https://shop.example/boots;\n}\nserver { if ($new) { return 301 $new; } }\n")
+	p.fill("File format", "nginx map")
+	p.answer("the links will return 302", "Use the redirect type Permanent (301)")
+	p.click("Import 1 link")
+	p.waitText("Import complete")
+	if got := string(n.call("GET", "/v1/links/boots", "")); !strings.Contains(got, `"status":301`) {
+		t.Errorf("the imported link is %s, want the status 301", got)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 )
 
 // Limits on what is kept in memory until the end of the file.
@@ -246,7 +247,7 @@ func (p *parser) noteOtherDirective(d *directive, name string, in *section) {
 	case "use":
 		consequence = "macros aren't expanded"
 	case "rewritemap":
-		consequence = "import a text file with format=rewrite-map"
+		p.text.Advise(d.line, "", advice.Newf("%s %s was skipped; import a text file", name, entry.Clip(d.args[0])).InText(" with format=rewrite-map").InSummary(" of the map separately"))
 	case "proxypass", "proxypassmatch", "alias", "aliasmatch", "scriptalias", "scriptaliasmatch", "fallbackresource":
 		consequence = "it isn't a redirect, and links also apply to its paths"
 	case "header":

@@ -12,6 +12,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -203,7 +204,7 @@ func (r *condResult) require(c rewriteCond) error {
 	case c.pattern == "":
 		return errors.New("a RewriteCond lacks its pattern")
 	case c.testsHost():
-		return fmt.Errorf(`the condition on the host, %v, names no host; write it as ^www\.example\.com$, or set domain=HOST`, c)
+		return advice.Newf(`the condition on the host, %v, names no host; write it as ^www\.example\.com$`, c).InText(", or set domain=HOST").Offer(advice.Ask("domain"))
 	case c.negated:
 	case c.variable == "QUERY_STRING" && r.query == nil:
 		return r.requireQuery(c.pattern)

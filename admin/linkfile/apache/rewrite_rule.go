@@ -10,6 +10,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -237,7 +238,8 @@ func substitute(o *entry.Options, target string, x *pcre.Regexp, conds *condResu
 			if name, _, _ := strings.Cut(target[i:], "}"); !strings.Contains(name, ":") {
 				return "", fmt.Errorf("the file doesn't define %s}; add a Define line", entry.Clip(name))
 			}
-			return "", errors.New("it gets the target from a RewriteMap; import that file with format=rewrite-map")
+			return "", advice.Newf("it gets the target from a RewriteMap; import that file with format=rewrite-map").
+				WithSummary("it gets the destination from a RewriteMap; import that file separately")
 		case conds != nil && c == '%' && next == '{':
 			name, rest, ok := strings.Cut(target[i+2:], "}")
 			text, err := translateServerVariable(o, name, b.String())
@@ -284,7 +286,7 @@ func translateServerVariable(o *entry.Options, name, before string) (string, err
 	case (name == "HTTP_HOST" || name == "SERVER_NAME") && entry.SingleHost(o.Domain) != "":
 		return o.Domain, nil
 	case name == "HTTP_HOST" || name == "SERVER_NAME":
-		return "", errors.New("%{HTTP_HOST} would redirect to any host that a visitor names; write the host, or set domain=HOST")
+		return "", advice.Newf("%%{HTTP_HOST} would redirect to any host that a visitor names; write the host").InText(", or set domain=HOST").Offer(advice.Ask("domain"))
 	case name == "REQUEST_SCHEME" && o.Scheme != "":
 		return o.Scheme, nil
 	}

@@ -7,8 +7,10 @@
 package entry
 
 import (
+	"cmp"
 	"fmt"
 
+	"turnout/internal/advice"
 	"turnout/internal/excerpt"
 	"turnout/raftstore/link"
 )
@@ -77,6 +79,24 @@ type FormatError struct {
 	Line    int // 1 if the problem concerns the whole file
 	Problem string
 	Header  []string // the column names of a table, if the problem concerns its columns
+
+	advice *advice.Advice
+}
+
+// NewFormatError returns a FormatError with the text and the advice of err.
+func NewFormatError(line int, err error) *FormatError {
+	return &FormatError{Line: line, Problem: err.Error(), advice: advice.Of(err)}
+}
+
+// WithHeader sets e.Header and returns e.
+func (e *FormatError) WithHeader(names []string) *FormatError {
+	e.Header = names
+	return e
+}
+
+// Advice returns the structured form of the problem. It is never nil.
+func (e *FormatError) Advice() *advice.Advice {
+	return cmp.Or(e.advice, &advice.Advice{Summary: e.Problem})
 }
 
 func (e *FormatError) Error() string { return fmt.Sprintf("line %d: %s", e.Line, e.Problem) }
@@ -100,6 +120,8 @@ type Notice struct {
 	Slug  string // slug of the first affected entry
 	Text  string
 	Times int // number of affected entries
+
+	Advice *advice.Advice // nil if Text can be shown as it is
 }
 
 // A Column is a column of a table and the field that it was read as.

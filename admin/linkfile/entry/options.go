@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -250,7 +251,8 @@ func (o *Options) AbsoluteTarget(target, host string) (string, error) {
 		host = SingleHost(o.DefaultDomain())
 	}
 	if host == "" || o.Scheme == "" {
-		return "", fmt.Errorf("the target %q is only a path; set the old server's address, as in domain=go.example.com and scheme=https, or write the full URL", Clip(target))
+		return "", advice.Newf("the target %q is only a path; set the old server's address, as in domain=go.example.com and scheme=https, or write the full URL", Clip(target)).
+			WithSummary("the destination %q is only a path, and needs the address of its site", Clip(target)).Offer(advice.Ask("scheme"))
 	}
 	return o.Scheme + "://" + host + target, nil
 }

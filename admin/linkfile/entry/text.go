@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"turnout/internal/advice"
 	"turnout/internal/charset"
 	"turnout/raftstore/link"
 )
@@ -74,7 +75,15 @@ func Buffer(file io.Reader) *bufio.Reader {
 // notice with the same text already exists, Note only increments its count. Notices beyond
 // [MaxNotices] are counted in the last one.
 func (t *Text) Note(line int, slug, format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
+	t.note(line, slug, fmt.Sprintf(format, args...), nil)
+}
+
+// Advise is like Note for a notice that has advice.
+func (t *Text) Advise(line int, slug string, m *advice.Message) {
+	t.note(line, slug, m.Error(), &m.Advice)
+}
+
+func (t *Text) note(line int, slug, text string, a *advice.Advice) {
 	if i := slices.IndexFunc(t.Notices, func(n Notice) bool { return n.Text == text }); i >= 0 {
 		t.Notices[i].Times++
 		return
@@ -85,7 +94,7 @@ func (t *Text) Note(line int, slug, format string, args ...any) {
 	case MaxNotices - 1:
 		t.Notices = append(t.Notices, Notice{Line: line, Text: "further notes aren't listed", Times: 1})
 	default:
-		t.Notices = append(t.Notices, Notice{Line: line, Slug: slug, Text: text, Times: 1})
+		t.Notices = append(t.Notices, Notice{Line: line, Slug: slug, Text: text, Times: 1, Advice: a})
 	}
 }
 
@@ -97,11 +106,12 @@ const NoticeHTTPS = "the redirect to https was skipped: Turnout redirects to htt
 // is a copy of l made before it was canonicalized.
 func (t *Text) NoteRepairs(line int, l, original *link.Link) {
 	if l.Repairs(original) != nil {
-		t.Note(line, l.Slug, noticeRepaired)
+		t.Advise(line, l.Slug, noticeRepaired)
 	}
 }
 
-const noticeRepaired = "targets were changed to valid URLs: https:// added, spaces around them removed, special characters percent-encoded, and braces doubled unless they are macros"
+var noticeRepaired = advice.Newf("targets were changed to valid URLs: https:// added, spaces around them removed, special characters percent-encoded, and braces doubled unless they are macros").
+	WithSummary("destinations were corrected to valid URLs, for example by adding https:// or encoding spaces")
 
 // A stickyReader keeps returning the first error from r. bufio.Reader reports an error only once,
 // and data that follows an error must not be taken for the rest of the file.

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 )
 
 // A mapStore holds the maps of a configuration. Their entries are gob-encoded in a spool file, and
@@ -202,7 +203,8 @@ func (s *mapStore) usedBy(value string) (found *storedMap, err error) {
 // each calls fn for each entry of m except the default, until fn returns false.
 func (s *mapStore) each(m *storedMap, fn func(n int, e mapEntry) bool) error {
 	if s.entriesRead += len(m.used); s.entriesRead > maxEntriesRead {
-		return &entry.FormatError{Line: m.at.Line, Problem: fmt.Sprintf("the map of %s is too large for the number of locations or server names that use it; import one domain at a time, or only the map with format=nginx-map", entry.Clip(m.name))}
+		return entry.NewFormatError(m.at.Line, advice.Newf("the map of %s is too large for the number of locations or server names that use it; import one domain at a time, or only the map", entry.Clip(m.name)).
+			InText(" with format=nginx-map").Offer(advice.Set("format", "nginx-map")))
 	}
 	in := gob.NewDecoder(bufio.NewReader(io.NewSectionReader(s.file, m.start, m.end-m.start)))
 	for n := range m.used {
@@ -228,7 +230,8 @@ func (d *configDecoder) noteUnusedEntries() {
 		case m.source == "" || m.uses == 0 && !m.hasURLs: // not a map of redirects
 		case m.uses > 0 && !slices.Contains(m.used, false):
 		case m.uses == 0:
-			d.Text.Note(m.at.Line, "", "no redirect of a server uses the map of %s; to import its links anyway, set format=nginx-map", entry.Clip(m.name))
+			d.Text.Advise(m.at.Line, "", advice.Newf("no redirect of a server uses the map of %s", entry.Clip(m.name)).
+				InText("; to import its links anyway, set format=nginx-map").InSummary(", so its links were skipped").Offer(advice.Set("format", "nginx-map")))
 		default:
 			err := d.maps.each(m, func(n int, e mapEntry) bool {
 				if !m.used[n] {

@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
+	"turnout/internal/advice"
 )
 
 // Limits on includes, which stop cycles and exponential expansion.
@@ -149,11 +150,11 @@ func (m *mapDecoder) position(s statement) entry.Item {
 // fatalf returns an [*entry.FormatError], which ends decoding. The message names the current file
 // if it is an included one.
 func (m *mapDecoder) fatalf(line int, format string, args ...any) error {
-	problem := fmt.Sprintf(format, args...)
+	problem := fmt.Errorf(format, args...)
 	if name := m.files[len(m.files)-1].name; name != "" {
-		problem = name + ": " + problem
+		problem = fmt.Errorf("%s: %w", name, problem)
 	}
-	return &entry.FormatError{Line: line, Problem: problem}
+	return entry.NewFormatError(line, problem)
 }
 
 // handleEOF is called at the end of the main file. It fails if a block is still open or the
@@ -258,12 +259,14 @@ func (m *mapDecoder) openMap(s statement) error {
 		return m.enterBlock(s)
 	}
 	if m.variable != "" {
-		return m.fatalf(s.line, "there is a second map, of %s, after that of %s; choose one, as in map=%s", entry.Clip(variable), m.variable, m.variable[1:])
+		return m.fatalf(s.line, "%w", advice.Newf("there is a second map, of %s, after that of %s; choose one", entry.Clip(variable), m.variable).
+			InText(", as in map=%s", m.variable[1:]).Offer(advice.Set("map", m.variable[1:]), advice.Set("map", strings.TrimPrefix(variable, "$"))))
 	}
 	source, ok := canonicalSource(s.words[1].text)
 	if !ok {
-		return m.fatalf(s.line, "the map of %s uses %q, which isn't the path: want $uri, $request_uri, $host$uri or $host; "+
-			"if this isn't the map with the links, choose another one, as in map=target", entry.Clip(variable), entry.Clip(s.words[1].text))
+		return m.fatalf(s.line, "%w", advice.Newf("the map of %s uses %q, which isn't the path: want $uri, $request_uri, $host$uri or $host; "+
+			"if this isn't the map with the links, ", entry.Clip(variable), entry.Clip(s.words[1].text)).
+			InText("choose another one, as in map=target").InSummary("remove it from the file").Offer(advice.Ask("map")))
 	}
 	if m.Opts.Source != "" && source != m.Opts.Source {
 		return m.fatalf(s.line, "the map of %s uses %s, but source=%s was given", entry.Clip(variable), source, m.Opts.Source)
@@ -306,7 +309,8 @@ func canonicalSource(expr string) (string, bool) {
 func (m *mapDecoder) include(s statement) error {
 	pattern := s.words[1].text
 	if m.Opts.Include == nil {
-		m.Reject(m.position(s), errors.New("the API can't read included files; use the command line: turnout import --root DIR"))
+		m.Reject(m.position(s), advice.Newf("the API can't read included files; use the command line: turnout import --root DIR").
+			WithSummary("included files can't be read; paste their lines in place of this include, or import them separately"))
 		return nil
 	}
 	if len(m.files) > maxIncludeDepth {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -17,11 +18,11 @@ import (
 var ErrUsageMismatch = errors.New("the file uses its map differently than the links would")
 
 // A usageError describes an [ErrUsageMismatch].
-type usageError struct{ problem string }
+type usageError struct{ problem error }
 
-func (e usageError) Error() string { return e.problem }
+func (e usageError) Error() string { return e.problem.Error() }
 
-func (e usageError) Unwrap() error { return ErrUsageMismatch }
+func (e usageError) Unwrap() []error { return []error{ErrUsageMismatch, e.problem} }
 
 // Limits on the state kept for the configuration around a map.
 const (
@@ -67,7 +68,7 @@ func (m *mapDecoder) handleDirective(s statement) {
 	switch u := (mapUse{s, m.rewriteLine}); {
 	case !strings.Contains(value, "$"): // no variables, so it can't use the map
 		if status > 300 && status < 309 {
-			m.Text.Note(s.line, "", "redirects in server blocks were skipped; to include them, set format=nginx")
+			m.Text.Advise(s.line, "", advice.Newf("redirects in server blocks were skipped").InText("; to include them, set format=nginx").Offer(advice.Set("format", "nginx")))
 		}
 	case m.mapDone:
 		m.checkUse(u)
@@ -144,14 +145,15 @@ func (m *mapDecoder) checkUse(u mapUse) {
 	case u.rewriteLine > 0:
 		m.rejectUse(u, "the rewrite in line %d comes first and changes the path, so the map doesn't get the path that visitors send", u.rewriteLine)
 	case status != m.Opts.DefaultStatus():
-		m.rejectUse(u, "this returns %d, but the links will return %d; set status=%d", status, m.Opts.DefaultStatus(), status)
+		m.rejectUse(u, "%w", advice.Newf("this returns %d, but the links will return %d", status, m.Opts.DefaultStatus()).
+			InText("; set status=%d", status).Offer(advice.Set("status", strconv.Itoa(status))))
 	}
 	m.checkEscapes(u, isRewrite, appendsQuery)
 	switch appends := m.Opts.Query == link.QueryAppend; {
 	case appendsQuery && !appends:
-		m.rejectUse(u, "this appends the visitor's parameters, but the links will drop them; set query=append")
+		m.rejectUse(u, "%w", advice.Newf("this appends the visitor's parameters, but the links will drop them").InText("; set query=append").Offer(advice.Set("query", "append")))
 	case !appendsQuery && appends:
-		m.rejectUse(u, "this drops the visitor's parameters, but the links will append them; don't set query")
+		m.rejectUse(u, "%w", advice.Newf("this drops the visitor's parameters, but the links will append them").InText("; don't set query").Offer(advice.Set("query", "drop")))
 	}
 }
 
@@ -171,5 +173,5 @@ func (m *mapDecoder) checkEscapes(u mapUse, isRewrite, appendsQuery bool) {
 }
 
 func (m *mapDecoder) rejectUse(u mapUse, format string, args ...any) {
-	m.Reject(m.position(u.statement), usageError{fmt.Sprintf(format, args...)})
+	m.Reject(m.position(u.statement), usageError{fmt.Errorf(format, args...)})
 }

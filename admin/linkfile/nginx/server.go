@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -140,7 +141,8 @@ func (d *serverDecoder) handleStatement(s statement) error {
 	case s.words[0].text == "server_name":
 		for _, w := range s.words[1:] {
 			if strings.HasPrefix(w.text, "~") && d.Opts.Domain == "" {
-				d.Text.Note(at.Line, "", "links can't express which hosts %s matches, so they answer on all; to choose one, set domain=HOST", entry.Clip(w.text))
+				d.Text.Advise(at.Line, "", advice.Newf("links can't express which hosts %s matches, so they answer on all", entry.Clip(w.text)).
+					InText("; to choose one, set domain=HOST").Offer(advice.Ask("domain")))
 			}
 			d.serverNames = append(d.serverNames, w.text)
 		}
@@ -208,7 +210,8 @@ func (d *serverDecoder) handleAction(at *entry.Item, s statement) error {
 		return nil
 	}
 	if name, ok := strings.CutPrefix(value, "$"); ok && d.mapVariables[variableName(name)] {
-		d.Text.Note(at.Line, "", "this redirect uses the map of %s, and was skipped; to include it, set format=nginx", entry.Clip(value))
+		d.Text.Advise(at.Line, "", advice.Newf("this redirect uses the map of %s, and was skipped", entry.Clip(value)).
+			InText("; to include it, set format=nginx").Offer(advice.Set("format", "nginx")))
 		return nil
 	}
 	if httpsRedirect.MatchString(value) {

@@ -9,6 +9,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -160,7 +161,8 @@ func stripArgs(o *entry.Options, segments []segment, vc valueContext) ([]segment
 	if o.Query == link.QueryAppend {
 		switch {
 		case slices.ContainsFunc(segments, segment.mayEndPath):
-			return nil, 0, fmt.Errorf(`the value has parameters or a fragment, and nginx's rewrite adds another "?" after them; import it without query=append`)
+			return nil, 0, advice.Newf(`the value has parameters or a fragment, and nginx's rewrite adds another "?" after them`).
+				InText("; import it without query=append").Offer(advice.Set("query", "drop"))
 		case vc.domainDefault:
 			return append(slices.Clone(segments), args...), link.QueryDrop, nil
 		}
@@ -204,7 +206,7 @@ func translateVariable(o *entry.Options, p segment, vc valueContext, before stri
 	case p.is("scheme"):
 		return "", errors.New("the scheme depends on the visitor; write http:// or https://, or set scheme=https")
 	case p.is("host"):
-		return "", errors.New("$host would redirect to any host that a visitor names; write the host, or set domain=HOST for a map of one host")
+		return "", advice.Newf("$host would redirect to any host that a visitor names; write the host").InText(", or set domain=HOST for a map of one host").Offer(advice.Ask("domain"))
 	default:
 		return "", fmt.Errorf("$%s could change the host; put a slash between the host and it", entry.Clip(p.text))
 	}

@@ -3,12 +3,12 @@ package services
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -49,8 +49,8 @@ func (d *firebaseDecoder) loadSite(text string) ([]configEntry[*scriptValue], er
 				continue
 			}
 			if found != nil {
-				return nil, &entry.FormatError{Line: s.line, Problem: fmt.Sprintf(
-					"this site has redirects, and so has the one in line %d; import each from a copy of the file without the others, with its own domain=HOST", found.line)}
+				return nil, entry.NewFormatError(s.line, advice.Newf(
+					"this site has redirects, and so has the one in line %d; import each from a copy of the file without the others, with its own domain", found.line).InText("=HOST"))
 			}
 			found, site = s, s
 		}

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -228,6 +230,19 @@ func (k *kvDecoder) expiry(p *kvPair) (*time.Time, error) {
 	return &at, nil
 }
 
+// urlFields returns a choice for each of the first fields of a JSON object that hold a URL.
+func urlFields(object string) (choices []advice.Choice) {
+	const maxChoices = 5
+	var fields map[string]any
+	_ = json.Unmarshal([]byte(object), &fields) // A malformed object has no fields to offer.
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if text, _ := fields[name].(string); strings.Contains(text, "://") && len(choices) < maxChoices {
+			choices = append(choices, advice.Set("value", "json:"+name))
+		}
+	}
+	return choices
+}
+
 // applyValue sets the target of l from a pair's value. If the value is a JSON object, it may also
 // contain fields of the Sink link shortener. Supported fields are applied to l, and unsupported
 // ones cause an error.
@@ -235,7 +250,7 @@ func (k *kvDecoder) applyValue(l *link.Link, value string) error {
 	field, isJSON := strings.CutPrefix(k.Opts.Value, "json:")
 	if !isJSON {
 		if strings.HasPrefix(strings.TrimSpace(value), "{") {
-			return errors.New("the value is a JSON object; say which of its fields is the target, as in value=json:url")
+			return advice.Newf("the value is a JSON object; say which of its fields is the ").InText("target, as in value=json:url").InSummary("destination").Offer(urlFields(value)...)
 		}
 		l.Target = entry.EscapeBraces(value)
 		return nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 )
 
 // nextJS describes the patterns of Next.js.
@@ -31,7 +32,7 @@ func NewNextJSDecoder(o entry.Options, file *entry.Text) entry.Decoder {
 	return d
 }
 
-const problemComputed = "the list of redirects is computed by code, which isn't run; save it as JSON and import that, as turnout formats vercel shows"
+var errComputed = advice.Newf("the list of redirects is computed by code, which isn't run; save it as JSON and import that").InText(", as turnout formats vercel shows")
 
 // loadScript returns the elements of the array that the script's redirects function returns. It
 // fails unless the function does nothing but return a literal array, or a constant that is one.
@@ -57,7 +58,7 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 				continue
 			}
 			if list != nil { // the script chooses between several configurations
-				return nil, p.errorf(problemComputed)
+				return nil, p.errorf("%w", errComputed)
 			}
 			if list, err = p.parseReturnedArray(); err != nil {
 				return nil, err
@@ -77,7 +78,7 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 	case list != nil:
 		return listEntries(list)
 	case mention >= 0:
-		return nil, &entry.FormatError{Line: tokens[mention].line, Problem: problemComputed}
+		return nil, entry.NewFormatError(tokens[mention].line, errComputed)
 	}
 	return nil, nil
 }
@@ -111,16 +112,16 @@ func (p *scriptParser) skipFunctionHeader() bool {
 // parseReturnedArray parses the body of a function, and returns the array that it returns.
 func (p *scriptParser) parseReturnedArray() (*scriptValue, error) {
 	if p.accept("{") && !p.accept("return") {
-		return nil, p.errorf(problemComputed)
+		return nil, p.errorf("%w", errComputed)
 	}
 	if name := p.peek(0); name != "[" {
 		if p.pos++; !p.endsExpression() || !p.seekConstant(name) {
-			return nil, p.errorf(problemComputed)
+			return nil, p.errorf("%w", errComputed)
 		}
 	}
 	list, err := p.parseValue(0)
 	if err == nil && (list.kind != arrayValue || !p.endsExpression()) {
-		err = p.errorf(problemComputed)
+		err = p.errorf("%w", errComputed)
 	}
 	return list, err
 }

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -114,7 +115,8 @@ func (q *redirectList) addMatcher(at *entry.Item, r *listedRedirect, m pathMatch
 	if l.Domain == link.AnyDomain {
 		q.hasAnyDomain = true
 	} else if q.hasAnyDomain && l.Match != link.Exact {
-		q.Text.Note(at.Line, at.Slug, "on %s, this entry takes precedence over the earlier entries without a host; set domain=%[1]s to keep their order", l.Domain)
+		q.Text.Advise(at.Line, at.Slug, advice.Newf("on %s, this entry takes precedence over the earlier entries without a host", l.Domain).
+			InText("; set domain=%s to keep their order", l.Domain).Offer(advice.Set("domain", l.Domain)))
 	}
 	if r.when.When.Empty() {
 		return q.AddOrdered(*at, l, nil)

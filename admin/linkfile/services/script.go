@@ -143,7 +143,7 @@ func (p *scriptParser) errorf(format string, args ...any) error {
 	if len(p.tokens) > 0 {
 		line = p.tokens[min(p.pos, len(p.tokens)-1)].line
 	}
-	return &entry.FormatError{Line: line, Problem: fmt.Sprintf(format, args...)}
+	return entry.NewFormatError(line, fmt.Errorf(format, args...))
 }
 
 var wordLiteral = regexp.MustCompile(`^(\d+|true|false|null|undefined)$`)

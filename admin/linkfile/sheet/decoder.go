@@ -2,12 +2,12 @@ package sheet
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -65,7 +65,7 @@ func (r *tableDecoder) readHeader() error {
 		return err
 	}
 	if err := r.setColumns(r.Names, r.Line); err != nil {
-		return &entry.FormatError{Line: r.Line, Problem: err.Error(), Header: r.Names}
+		return entry.NewFormatError(r.Line, err).WithHeader(r.Names)
 	}
 	if len(r.Titles) > 0 {
 		r.text.Note(1, "", "rows above the column names were skipped")
@@ -91,7 +91,8 @@ func (r *tableDecoder) matchColumns(names []string) (h *header, unknown []string
 	}
 	for _, name := range []string{"slug", "target"} {
 		if !h.has(name) && (name == "slug" || !r.keepsMissing()) {
-			return h, nil, fmt.Errorf("there is no column %q, want at least slug and target; if it has another name, set column=%s=NAME", name, name)
+			return h, nil, advice.Newf("there is no column %q", name).InText(", want at least slug and target; if it has another name, set column=%s=NAME", name).
+				WithCode(advice.MissingColumn).Offer(advice.Column(name, ""))
 		}
 	}
 	unknown, err = h.unknown()
@@ -105,7 +106,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 		return err
 	}
 	if len(unknown) > 0 {
-		r.text.Note(line, "", "unknown columns were skipped: %s%s", strings.Join(unknown, ", "), h.suggestions())
+		r.text.Advise(line, "", h.addSuggestions(advice.Newf("unknown columns were skipped: %s", strings.Join(unknown, ", ")).WithCode(advice.SkippedColumns)))
 	}
 	if h.isShlinkExport() {
 		r.query = link.QueryOverride
@@ -119,6 +120,8 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 
 func (r *tableDecoder) keepsMissing() bool { return r.o.Absent == "keep" }
 
+const missingSummary = "existing links lose the values of all fields for which the file has no column"
+
 // findMissing handles the link fields for which the file has no column. Depending on the options,
 // it either preserves their stored values or adds a notice that the values will be lost.
 func (r *tableDecoder) findMissing(line int) {
@@ -128,11 +131,12 @@ func (r *tableDecoder) findMissing(line int) {
 	switch {
 	case len(missing) == 0:
 	case r.o.Replaces:
-		r.text.Note(line, "", "the file has no column for %s, so existing links lose their values", missing)
+		r.text.Advise(line, "", advice.Newf("the file has no column for %s, so existing links lose their values", missing).WithSummary(missingSummary))
 	case r.keepsMissing():
 		r.keepStored = missing.Keep
 	default:
-		r.text.Note(line, "", "the file has no column for %s, so existing links lose their values; to keep them, set absent=keep", missing)
+		r.text.Advise(line, "", advice.Newf("the file has no column for %s, so existing links lose their values", missing).
+			InText("; to keep them, set absent=keep").WithSummary(missingSummary).Offer(advice.Set("absent", "keep")))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -144,7 +145,8 @@ func (h *header) unknown() (names []string, err error) {
 		}
 		for _, c := range columns {
 			if !h.has(c.name) && isTypo(NormalizeName(name), NormalizeName(c.name)) {
-				return nil, fmt.Errorf("column %q is unknown; did you mean %s?", entry.Clip(name), c.name)
+				return nil, advice.Newf("column %q is unknown; did you mean %s?", entry.Clip(name), c.name).WithSummary("the column %q may be misspelled", entry.Clip(name)).
+					WithCode(advice.MisspelledColumn).Offer(advice.Column(c.name, name), advice.Set("skip_column", name))
 			}
 		}
 		names = append(names, fmt.Sprintf("%q", entry.Clip(name)))
@@ -152,10 +154,9 @@ func (h *header) unknown() (names []string, err error) {
 	return names, nil
 }
 
-// suggestions returns text to append to the notice about unknown columns. It has a hint for each
+// addSuggestions extends and returns the notice about unknown columns. It adds a hint for each
 // unknown column that is listed in suggestedFields.
-func (h *header) suggestions() string {
-	var b strings.Builder
+func (h *header) addSuggestions(notice *advice.Message) *advice.Message {
 	suggested := map[string]bool{}
 	for i, name := range h.names {
 		word := NormalizeName(name)
@@ -164,9 +165,9 @@ func (h *header) suggestions() string {
 			continue
 		}
 		suggested[field] = true
-		fmt.Fprintf(&b, "; to import %q as %s, rename the column to %s or set column=%s=%s", entry.Clip(name), field, field, field, word)
+		notice.InText("; to import %q as %s, rename the column to %s or set column=%s=%s", entry.Clip(name), field, field, field, word).Offer(advice.Column(field, name))
 	}
-	return b.String()
+	return notice
 }
 
 // isTypo reports whether a and b have at least four bytes each and differ by at most one insertion,

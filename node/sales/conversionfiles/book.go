@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"turnout/admin/api"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/node/sales/intake"
 	"turnout/raftstore/link"
@@ -192,7 +193,7 @@ func compact(s *Sale) (r *saleRow, err error) {
 		r.payout, err = money.ParseAmount(money.Format(s.Payout.Abs()))
 	}
 	if err == nil && s.ClickID == "" && len(s.IDs) == 0 {
-		err = errors.New("click_id: the row has neither a click ID nor an order number")
+		err = advice.Fieldf("click_id", "the row has neither a click ID nor an order number")
 	}
 	if r.invalid = err != nil; !r.invalid {
 		r.item, r.currency = strings.Clone(s.Item[:min(len(s.Item), conversions.MaxTxID)]), s.Currency
@@ -234,14 +235,14 @@ func (b *booking) findClicks(rows []*saleRow) ([]*saleRow, error) {
 		if r.clickID != "" {
 			return false
 		}
-		err := fmt.Errorf("txid: the row has no click ID, and there is no conversion with the order number %q", r.id())
+		err := advice.Fieldf("txid", "the row has no click ID, and there is no conversion with the order number %q", r.id())
 		for _, id := range r.ids {
 			if len(clicks[id]) == 1 {
 				r.clickID = clicks[id][0]
 				return false
 			}
 			if len(clicks[id]) > 1 {
-				err = fmt.Errorf("txid: the row has no click ID, and several clicks have a conversion with the order number %q", id)
+				err = advice.Fieldf("txid", "the row has no click ID, and several clicks have a conversion with the order number %q", id)
 			}
 		}
 		b.reject([]*saleRow{r}, err)

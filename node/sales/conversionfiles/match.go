@@ -1,10 +1,9 @@
 package conversionfiles
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 
+	"turnout/internal/advice"
 	"turnout/raftstore/state/conversions"
 )
 
@@ -93,7 +92,7 @@ func (m *matcher) addGroup(group []*saleRow) {
 	}
 	if len(parts) > 0 && len(rest) == 0 && counts(whole) {
 		if i := slices.IndexFunc(group, func(r *saleRow) bool { return counts(partOf[r]) }); i >= 0 {
-			m.fail(fmt.Errorf("txid: the order is booked twice, as %q and as %q; reject one of these conversions, and import the file again", id, partOf[group[i]].TxID), group...)
+			m.fail(advice.Fieldf("txid", "the order is booked twice, as %q and as %q; reject one of these conversions, and import the file again", id, partOf[group[i]].TxID), group...)
 		} else {
 			m.add(id, group...)
 		}
@@ -115,15 +114,15 @@ func (m *matcher) addGroup(group []*saleRow) {
 				m.add(aliased.TxID, r)
 				break
 			}
-			m.fail(fmt.Errorf("txid: the order %q is booked as %q, but the row has the ID %q; if it is the same sale, skip the column with that ID, and otherwise choose it with column=txid=NAME",
-				id, aliased.TxID, others[0]), r)
+			m.fail(advice.InField("txid", advice.Newf("the order %q is booked as %q, but the row has the ID %q; if it is the same sale, skip the column with that ID", id, aliased.TxID, others[0]).
+				InText(", and otherwise choose it with column=txid=NAME").Offer(advice.Column("txid", ""))), r)
 		case len(others) > 0 && !r.negative:
 			// This is a new part of an order whose parts are booked separately.
 			m.add(others[min(column, len(others)-1)], r)
 		case len(parts) == 1:
 			m.add(parts[0].TxID, r)
 		default:
-			m.fail(fmt.Errorf("txid: the order %q is booked as several conversions, and the row has the ID of none of them", id), r)
+			m.fail(advice.Fieldf("txid", "the order %q is booked as several conversions, and the row has the ID of none of them", id), r)
 		}
 	}
 }
@@ -134,13 +133,16 @@ func (m *matcher) addWithoutID(rows []*saleRow, known []conversions.State, addUp
 	existing := slices.DeleteFunc(slices.Clone(known), func(k conversions.State) bool { return k.Withdrawn })
 	switch {
 	case addUp:
-		m.fail(errors.New("txid: the row has no order number, and with the setting conversions.add_up, it would count again with every import"), rows...)
+		m.fail(advice.InField("txid", advice.Newf("the row has no order number, and ").
+			InText("with the setting conversions.add_up, it would count again with every import").
+			InSummary("since such sales are set to add up, it would count again with every import")), rows...)
 	case len(existing) > 0 && existing[0].TxID == "" && m.orderByTxID[""] == nil, len(existing) == 0 && len(m.orders) == 0:
 		m.add("", rows...)
 	case len(existing) == 1 && len(m.orders) == 0:
 		m.add(existing[0].TxID, rows...)
 	default:
-		m.fail(errors.New("txid: the row has no order number, and its click has other orders; if the file has order numbers, set their column: column=txid=NAME"), rows...)
+		m.fail(advice.InField("txid", advice.Newf("the row has no order number, and its click has other orders").
+			InText("; if the file has order numbers, set their column: column=txid=NAME").Offer(advice.Column("txid", ""))), rows...)
 	}
 }
 
@@ -164,7 +166,7 @@ func (m *matcher) claimUnnumbered(addUp bool) *order {
 	}
 	if counts(unnumbered) {
 		for _, o := range candidates {
-			o.err = fmt.Errorf("txid: the click has a conversion of %s %s without an order number, which may include this order; "+
+			o.err = advice.Fieldf("txid", "the click has a conversion of %s %s without an order number, which may include this order; "+
 				"reject that conversion, and import the file again", unnumbered.Payout, unnumbered.Currency)
 		}
 	}

@@ -2,12 +2,11 @@ package conversionfiles
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"turnout/admin/api"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/raftstore/state/conversions"
 )
@@ -68,7 +67,7 @@ func (o *order) summarize() (s summary, err error) {
 	for _, r := range o.rows {
 		if r.currency != "" {
 			if withCurrency != nil && r.currency != s.currency {
-				return s, fmt.Errorf("currency: line %d of the order is in %s, and line %d in %s", withCurrency.line, s.currency, r.line, r.currency)
+				return s, advice.Fieldf("currency", "line %d of the order is in %s, and line %d in %s", withCurrency.line, s.currency, r.line, r.currency)
 			}
 			withCurrency, s.currency = r, r.currency
 		}
@@ -117,9 +116,10 @@ func checkItems(items []*saleRow) error {
 		case other == nil:
 			seen[r.itemKey()] = r
 		case r.id() == "":
-			return fmt.Errorf("txid: line %d and line %d are for the same click; if these are several sales, set the column with their order numbers: column=txid=NAME", other.line, r.line)
+			return advice.InField("txid", advice.Newf("line %d and line %d are for the same click", other.line, r.line).
+				InText("; if these are several sales, set the column with their order numbers: column=txid=NAME").Offer(advice.Column("txid", "")))
 		case r.status != other.status:
-			return fmt.Errorf("status: line %d and line %d have different statuses for the same order, and nothing shows that they are different items; keep only the current row", other.line, r.line)
+			return advice.Fieldf("status", "line %d and line %d have different statuses for the same order, and nothing shows that they are different items; keep only the current row", other.line, r.line)
 		}
 	}
 	return nil
@@ -180,16 +180,16 @@ func (o *order) nextState(defaultCurrency string, hasLedger bool) (next conversi
 	case s.gross == "" && len(s.corrections) == 0:
 	case s.gross == "" && !o.exists():
 		if !s.reversed {
-			return next, errors.New("payout: the row is a correction, but its order is neither in the file nor booked")
+			return next, advice.Fieldf("payout", "the row is a correction, but its order is neither in the file nor booked")
 		}
 		next.Status, next.Payout = conversions.Rejected, conversions.Uncorrected("0", s.corrections)
 	case s.gross == "" && !counts(&current):
 	case s.gross == "" && !sameCurrency:
-		return next, fmt.Errorf("currency: the correction is in %s, but the conversion is in %s", s.currency, current.Currency)
+		return next, advice.Fieldf("currency", "the correction is in %s, but the conversion is in %s", s.currency, current.Currency)
 	case s.gross == "":
 		err = subtract(&next, s.corrections, s.reversed)
 		if !hasLedger && counts(&next) {
-			err = errors.New("payout: a correction without the other rows of its order can be imported once all nodes have been upgraded")
+			err = advice.Fieldf("payout", "a correction without the other rows of its order can be imported once all nodes have been upgraded")
 		}
 	case s.status == conversions.Rejected:
 		if len(current.Corrections) == 0 || counts(&current) {
@@ -224,12 +224,12 @@ func subtract(c *conversions.State, corrections []conversions.Correction, revers
 		}
 		if correction.Amount.Compare(c.Payout) > 0 {
 			if !reversed {
-				return fmt.Errorf("payout: the correction of -%s is more than the %s that is left of the order", correction.Amount, c.Payout)
+				return advice.Fieldf("payout", "the correction of -%s is more than the %s that is left of the order", correction.Amount, c.Payout)
 			}
 			correction.Amount = c.Payout
 		}
 		if len(c.Corrections) == conversions.MaxCorrections {
-			return fmt.Errorf("payout: the order has more than %d corrections", conversions.MaxCorrections)
+			return advice.Fieldf("payout", "the order has more than %d corrections", conversions.MaxCorrections)
 		}
 		c.Payout, c.Corrections = c.Payout.Sub(correction.Amount), append(slices.Clip(c.Corrections), correction)
 	}

@@ -13,6 +13,7 @@ import (
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
 	"turnout/clicklog/click"
+	"turnout/internal/advice"
 	"turnout/node/sales/moneytable"
 	"turnout/redirect/postback"
 )
@@ -88,7 +89,8 @@ func (f *File) describe(out *api.TableImportResult) error {
 		case s.HasPayout:
 			totals.Add(s.Currency, s.Status, s.Payout)
 		case f.table.Field(postback.Payout) != nil && s.Status != api.StatusIgnore && s.Status != postback.Rejected:
-			out.Note(r.Line, "some rows have no payout, so they add nothing to a new conversion and leave a known payout as it is")
+			out.Advise(r.Line, advice.Newf("some rows have no payout, so they add nothing to a new conversion and leave a known payout as it is").
+				WithSummary("some rows have no revenue, so they add nothing to a new sale and leave a known sale's revenue as it is"))
 		}
 	}
 	f.table.Describe(out)
@@ -120,7 +122,7 @@ func (f *File) parseRow(r *moneytable.Row) Sale {
 		id, err := parseID(&r.Cells[c.Index])
 		switch {
 		case err != nil:
-			s.Err = cmp.Or(s.Err, fmt.Errorf("%s: %w", postback.TxID, err))
+			s.Err = cmp.Or(s.Err, advice.InField(postback.TxID, err))
 		case id != "" && id != s.ClickID && !slices.Contains(s.IDs, id):
 			s.IDs = append(s.IDs, strings.Clone(id))
 		}
@@ -185,12 +187,16 @@ func (f *File) parseStatus(cells []sheet.Cell) (string, error) {
 	cell := &cells[f.status.Index]
 	switch status := f.statusOf(cell.Text); {
 	case cell.Err != nil:
-		return "", fmt.Errorf("%s: %w", postback.Status, cell.Err)
+		return "", advice.InField(postback.Status, cell.Err)
 	case status != "" || cell.IsEmpty():
 		return status, nil
 	}
-	return "", fmt.Errorf("%s: %q is not a known status; set its meaning with sale_status=%s, lead_status=%[3]s, rejected_status=%[3]s or ignore_status=%[3]s",
-		postback.Status, entry.Clip(cell.Text), moneytable.Argument(cell.Text))
+	m := advice.Newf("%q is not a known status", entry.Clip(cell.Text)).
+		InText("; set its meaning with sale_status=%s, lead_status=%[1]s, rejected_status=%[1]s or ignore_status=%[1]s", moneytable.Argument(cell.Text))
+	for _, parameter := range []string{"sale_status", "lead_status", "rejected_status", "ignore_status"} {
+		m.Offer(advice.Set(parameter, cell.Text))
+	}
+	return "", advice.InField(postback.Status, m)
 }
 
 // statusOf returns the status that word means, or "" if it is unknown.

@@ -9,6 +9,7 @@ import (
 
 	"turnout/admin/linkfile/sheet"
 	"turnout/clicklog/click"
+	"turnout/internal/advice"
 	"turnout/node/sales/moneytable"
 	"turnout/redirect/postback"
 )
@@ -21,11 +22,11 @@ func (f *File) checkColumns() error {
 	f.clicks, f.ids = t.All(postback.ClickID), t.All(postback.TxID)
 	f.status, f.item = t.Field(postback.Status), t.Field(itemField)
 	if len(f.clicks)+len(f.ids) == 0 {
-		return t.RefuseMissing("there is no column with click IDs or order numbers", postback.TxID)
+		return t.RefuseMissing(advice.Newf("there is no column with click IDs or order numbers"), postback.TxID)
 	}
 	// A file without payouts can still approve or reject known conversions.
 	if t.Field(postback.Payout) == nil && (f.status == nil || t.HasUnusedAmounts()) {
-		return t.RefuseMissing("there is no column with the payout", postback.Payout)
+		return t.RefuseMissing(advice.Newf("there is no column with the payout").WithSummary("there is no column with the revenue"), postback.Payout)
 	}
 	for _, c := range t.Undecided() {
 		switch {

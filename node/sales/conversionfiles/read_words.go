@@ -50,6 +50,7 @@ var spec = moneytable.Spec{
 	Required:  [][]string{{postback.ClickID, postback.TxID}, {postback.Payout, postback.Status}},
 
 	Amount:         postback.Payout,
+	AmountNoun:     "revenue",
 	EnglishAmounts: sheet.NewWords(englishPayouts),
 	VagueAmounts:   sheet.NewWords(vaguePayouts),
 	HasRates:       true,

@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/internal/calendar"
 	"turnout/internal/money"
 	"turnout/node/sales/attribution"
@@ -118,7 +119,8 @@ func (b *booking) add(r *Row) error {
 		b.byClicks[key], b.sums = s, append(b.sums, s)
 	}
 	if s.Currency != c.Currency {
-		b.out.Reject(r.Line, fmt.Errorf("the row is in %s, and line %d in %s for the same day and clicks; import them separately, with a filter such as utm_source:google", c.Currency, s.line, s.Currency))
+		b.out.Reject(r.Line, advice.Newf("the row is in %s, and line %d in %s for the same day and clicks; import them separately", c.Currency, s.line, s.Currency).
+			InText(", with a filter such as utm_source:google").InSummary(", each for the clicks of one UTM source").Offer(advice.Ask("filter")))
 		return nil
 	}
 	s.total = s.total.Add(r.Amount)
@@ -186,7 +188,8 @@ func (b *booking) planRemoval(stored []costs.Cost) (writes []costs.Cost, err err
 			continue
 		}
 		if other := found[s]; other != nil && other.Source.Name != c.Source.Name {
-			return nil, &entry.FormatError{Line: s.line, Problem: fmt.Sprintf("the sources %q and %q both have this cost; choose one with source=NAME", other.Source.Name, c.Source.Name)}
+			return nil, entry.NewFormatError(s.line, aboutSources("the %ss %q and %q both have this cost; choose one", other.Source.Name, c.Source.Name).
+				InText(" with source=NAME").Offer(advice.Set("source", other.Source.Name), advice.Set("source", c.Source.Name)))
 		}
 		found[s], writes = c, append(writes, c.Removal())
 	}
@@ -221,10 +224,15 @@ func (b *booking) planReplacement(stored []costs.Cost, source *costs.Source) ([]
 		// The earlier cost of a rejected row would be removed without a replacement.
 		if b.out.Rejected > 0 {
 			first := b.out.Errors[0]
-			return nil, &entry.FormatError{Line: first.Line, Problem: fmt.Sprintf("%s; nothing was changed, because the file would replace earlier costs for its days, and %d of its rows can't be read", first.Error, b.out.Rejected)}
+			m := advice.Newf("%s", first.Error)
+			if first.Advice != nil {
+				m.Advice = *first.Advice
+			}
+			return nil, entry.NewFormatError(first.Line, fmt.Errorf("%w; nothing was changed, because the file would replace earlier costs for its days, and %d of its rows can't be read", m, b.out.Rejected))
 		}
 		b.out.Removed = len(removals)
-		b.out.Note(0, fmt.Sprintf("the file replaces an earlier import for the same days, which removes %d other costs of %s; if the two are from different accounts, give each its own source=NAME", len(removals), removed))
+		b.out.Advise(0, advice.Newf("the file replaces an earlier import for the same days, which removes %d other costs of %s", len(removals), removed).
+			InText("; if the two are from different accounts, give each its own source=NAME").Offer(advice.Ask("source")))
 	}
 	inFile := totals{}
 	for _, s := range b.sums {

@@ -16,6 +16,7 @@ import (
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
 	"turnout/clicklog/click"
+	"turnout/internal/advice"
 	"turnout/node/sales/moneytable"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
@@ -185,7 +186,8 @@ func (f *File) parseDay(text string) parsedDay {
 	}
 	switch date, err := sheet.ParseDay(text, f.dateOrder); {
 	case errors.Is(err, sheet.ErrAmbiguousDate):
-		day.err = fmt.Errorf("%q is ambiguous; set dates=day-first or dates=month-first", entry.Clip(text))
+		day.err = advice.Newf("%q is ambiguous", entry.Clip(text)).InText("; set dates=day-first or dates=month-first").
+			Offer(advice.Set("dates", "day-first"), advice.Set("dates", "month-first"))
 	case err != nil:
 		day.err = fmt.Errorf("%q is not a day such as 2026-12-24", entry.Clip(text))
 	default:
@@ -216,7 +218,7 @@ func (f *File) conditions(cells []sheet.Cell) ([]costs.Condition, error) {
 		value, err := cells[s.Index].Identifier()
 		switch {
 		case err != nil:
-			return nil, fmt.Errorf("%s: %w", s.name, err)
+			return nil, advice.InField(s.name, err)
 		case len(value) > costs.MaxValue || strings.ContainsFunc(value, unicode.IsControl):
 			return nil, fmt.Errorf("%.40q has a control character, or more than %d bytes", value, costs.MaxValue)
 		case s.name == costs.Link:

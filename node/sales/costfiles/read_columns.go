@@ -8,6 +8,7 @@ import (
 	"turnout/admin/api"
 	"turnout/admin/linkfile/sheet"
 	"turnout/clicklog/reports/columns"
+	"turnout/internal/advice"
 	"turnout/node/sales/moneytable"
 	"turnout/raftstore/state/costs"
 )
@@ -72,11 +73,11 @@ func (f *File) checkColumns() error {
 	}
 	switch {
 	case f.day == nil && f.click == nil:
-		return t.RefuseMissing("there is no column with the day; "+exportByDay, dayField)
+		return t.RefuseMissing(advice.Newf("there is no column with the day; %s", exportByDay), dayField)
 	case t.Field(costField) == nil:
-		return t.RefuseMissing("there is no column with the cost", costField)
+		return t.RefuseMissing(advice.Newf("there is no column with the cost"), costField)
 	case len(f.selectors) == 0 && f.click == nil && len(f.opts.Filters) == 0:
-		return t.RefuseMissing("there is no column that identifies the clicks, such as campaign, link or sub1", "campaign")
+		return t.RefuseMissing(advice.Newf("there is no column that identifies the clicks, such as campaign, link or sub1"), "campaign")
 	}
 	if err := f.checkDays(); err != nil {
 		return err
@@ -106,8 +107,9 @@ func (f *File) checkDays() error {
 	if f.end != nil || f.day.Explicit || dayNames.Has(sheet.Fold(f.day.Title)) && !f.hasPeriodicDays() || f.hasConsecutiveDays() {
 		return nil
 	}
-	return f.table.Refuse("the column %s may hold the start of a longer period; %s, or set column=day=%s if each row is one day",
-		f.day.Quoted(), exportByDay, moneytable.Argument(f.day.Name))
+	return f.table.Refuse(advice.Newf("the column %s may hold the start of a longer period; %s", f.day.Quoted(), exportByDay).
+		InText(", or set column=day=%s if each row is one day", moneytable.Argument(f.day.Name)).InSummary(", or use this column if each row is one day").
+		Offer(advice.Column(dayField, f.day.Name)))
 }
 
 // hasPeriodicDays reports whether the dates in the column of days look like those of a report by

@@ -47,6 +47,7 @@ var baseSpec = moneytable.Spec{
 	FieldList: "day, cost, currency, click_id, link, campaign or what reports filter by, such as sub1",
 
 	Amount:         costField,
+	AmountNoun:     "cost",
 	EnglishAmounts: sheet.NewWords(englishCosts),
 	VagueAmounts:   sheet.NewWords("amount"),
 	AmountStems: moneytable.NewStems(`cost, costs, spend, spent, fee, fees, tax, vat, charge, credit, billed, refund, adjustment, kosten, ausgabe, gebühr, mwst,

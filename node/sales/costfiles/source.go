@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/internal/ascii"
 	"turnout/internal/money"
 	"turnout/raftstore/state/costs"
@@ -95,16 +96,17 @@ func (b *booking) findReplaced(stored []costs.Cost, source *costs.Source) (repla
 	for _, e := range imports {
 		switch e.relation {
 		case similar:
-			b.out.Note(0, fmt.Sprintf("the costs of the source %q for the same days were kept; if the file replaces them, undo this import and repeat it with source=%s", e.Name, e.Name))
+			b.out.Advise(0, advice.Newf("the costs of the source %q for the same days were kept; if the file replaces them, undo this import and repeat it with source=%s", e.Name, e.Name).
+				WithSummary("the file adds to the costs that the ad account %q has for the same days", e.Name).Offer(advice.Set("source", e.Name)))
 		case corrected:
 			if e.Layout != 0 && slices.ContainsFunc(e.list, func(c *costs.Cost) bool { s := b.byClicks[c.Clicks()]; return s != nil && !c.SameCharge(&s.Cost) }) {
-				b.out.Note(0, "the file replaces costs for the same days and clicks from a file with other columns; "+
-					"if the two are from different platforms or accounts, undo this import and repeat it with source=NAME")
+				b.out.Advise(0, advice.Newf("the file replaces costs for the same days and clicks from a file with other columns").
+					InText("; if the two are from different platforms or accounts, undo this import and repeat it with source=NAME").Offer(advice.Ask("source")))
 			}
 			replaced = append(replaced, slices.DeleteFunc(e.list, func(c *costs.Cost) bool { return b.byClicks[c.Clicks()] == nil })...)
 		case ambiguous:
-			return nil, &entry.FormatError{Problem: fmt.Sprintf("the source %q already has costs of %s for these days, which may be for the same clicks; "+
-				"to replace them, set source=%s; to add to them, choose another name with source=NAME", e.Name, totalOf(e.list), e.Name)}
+			return nil, entry.NewFormatError(0, aboutSources("the %s %q already has costs of %s for these days, which may be for the same clicks", e.Name, totalOf(e.list)).
+				InText("; to replace them, set source=%s; to add to them, choose another name with source=NAME", e.Name).Offer(advice.Set("source", e.Name), advice.Ask("source")))
 		case remapped, recognized, sameName:
 			replaced = append(replaced, e.list...)
 			if source.Name == "" && e.Layout != 0 && e.Name != e.Filter {
@@ -199,8 +201,8 @@ func resolveRivals(imports []*earlierImport) error {
 				switch {
 				case x == y || x.relation != level || y.relation < similar || y.relation > level || !x.sharesDay(y):
 				case y.relation == level && (level == remapped || x.Named && y.Named):
-					return &entry.FormatError{Problem: fmt.Sprintf("the file could replace the costs of the source %q (%s) or those of %q (%s); choose one, or a new name, with source=NAME",
-						x.Name, totalOf(x.list), y.Name, totalOf(y.list))}
+					return entry.NewFormatError(0, aboutSources("the file could replace the costs of the %s %q (%s) or those of %q (%s)", x.Name, totalOf(x.list), y.Name, totalOf(y.list)).
+						InText("; choose one, or a new name, with source=NAME").Offer(advice.Set("source", x.Name), advice.Set("source", y.Name), advice.Ask("source")))
 				case y.relation < level && y.relation != recognized && (y.relation != corrected || y.Named) && level != corrected:
 					y.relation = unrelated
 				}
@@ -323,4 +325,10 @@ func (t totals) String() string {
 		parts = append(parts, money.Format(t[currency])+" "+currency)
 	}
 	return strings.Join(parts, " and ")
+}
+
+// aboutSources returns a message whose first verb stands for the word "source". The summary has
+// "ad account" instead, as the console does.
+func aboutSources(format string, args ...any) *advice.Message {
+	return advice.Newf(format, append([]any{"source"}, args...)...).WithSummary(format, append([]any{"ad account"}, args...)...)
 }

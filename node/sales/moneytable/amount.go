@@ -8,6 +8,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 )
 
@@ -42,8 +43,8 @@ func (t *Table) checkOtherAmounts() error {
 			suspect = c.HasNumbers() || vague
 		case vague && (related && isRate || c.percentages > 0 && !t.spec.UnrelatedStems.In(c.Title) && t.spec.HasRates):
 			// "Revenue" next to "Commission rate" is the value of the order.
-			return t.Refuse("the column %s may not be the %s, because there is also a column %s; if it is, set column=%[2]s=%[4]s",
-				t.amount.Quoted(), t.spec.Amount, c.Quoted(), Argument(t.amount.Name))
+			return t.Refuse(t.aboutAmount("the column %[2]s may not be the %[1]s, because there is also a column %[3]s", t.amount, c).
+				InText("; if it is, set column=%s=%s", t.spec.Amount, Argument(t.amount.Name)).Offer(advice.Column(t.spec.Amount, t.amount.Name)))
 		case !c.HasNumbers() || isRate:
 		case related:
 			suspect = c.HasAmounts() || !countStems.In(c.Title)
@@ -61,11 +62,18 @@ func (t *Table) checkOtherAmounts() error {
 			if first.Index > second.Index {
 				first, second = second, first
 			}
-			return t.Refuse("the columns %s and %s could both be the %s; choose one with column=%[3]s=%[4]s or column=%[3]s=%[5]s",
-				first.Quoted(), second.Quoted(), t.spec.Amount, Argument(first.Name), Argument(second.Name))
+			return t.Refuse(t.aboutAmount("the columns %[2]s and %[3]s could both be the %[1]s", first, second).
+				InText("; choose one with column=%[1]s=%[2]s or column=%[1]s=%[3]s", t.spec.Amount, Argument(first.Name), Argument(second.Name)).
+				Offer(advice.Column(t.spec.Amount, first.Name), advice.Column(t.spec.Amount, second.Name)))
 		}
 	}
 	return nil
+}
+
+// aboutAmount returns a message about two columns. The arguments of format are the word for the
+// amount, which differs between the text and the summary, and the names of a and b.
+func (t *Table) aboutAmount(format string, a, b *Column) *advice.Message {
+	return advice.Newf(format, t.spec.Amount, a.Quoted(), b.Quoted()).WithSummary(format, t.spec.AmountNoun, a.Quoted(), b.Quoted())
 }
 
 // HasUnusedAmounts reports whether an undecided column could hold amounts.
@@ -135,14 +143,14 @@ func (t *Table) readAmount(r *Row) (err error) {
 	}
 	cell := &r.Cells[t.amount.Index]
 	if cell.Err != nil {
-		return fmt.Errorf("%s: %w", t.spec.Amount, cell.Err)
+		return advice.InField(t.spec.Amount, cell.Err)
 	}
 	// The amount of a merged range belongs to its first row.
 	if cell.IsEmpty() || cell.Merged {
 		return nil
 	}
 	invalid := func(format string, args ...any) error {
-		return fmt.Errorf("%s: %q %s", t.spec.Amount, entry.Clip(cell.Text), fmt.Sprintf(format, args...))
+		return advice.InField(t.spec.Amount, fmt.Errorf("%q %w", entry.Clip(cell.Text), fmt.Errorf(format, args...)))
 	}
 	a, ok := cell.Amount()
 	if !ok {
@@ -157,7 +165,7 @@ func (t *Table) readAmount(r *Row) (err error) {
 	case a.Percent:
 		return invalid("is a percentage, not an amount")
 	case t.mapping.Decimal != "" && a.Decimal != 0 && a.Decimal != t.format.decimal:
-		return invalid("doesn't fit decimal=%s", t.mapping.Decimal)
+		return invalid("%w", advice.Newf("doesn't fit decimal=%s", t.mapping.Decimal).WithSummary("doesn't have a decimal %s", t.mapping.Decimal))
 	}
 	if r.Currency, err = t.resolveCurrency(a.Currencies, t.currencyCell(r.Cells)); err != nil {
 		return err
@@ -165,7 +173,8 @@ func (t *Table) readAmount(r *Row) (err error) {
 	var decimal byte
 	if a.Ambiguous != 0 {
 		if decimal = t.decimalMarkFor(a.Ambiguous, r.Currency); decimal == 0 {
-			return invalid("has a %s that could separate decimals or thousands; set decimal=point or decimal=comma", markNames[a.Ambiguous])
+			return invalid("%w", advice.Newf("has a %s that could separate decimals or thousands", markNames[a.Ambiguous]).
+				InText("; set decimal=point or decimal=comma").Offer(advice.Set("decimal", "point"), advice.Set("decimal", "comma")))
 		}
 	}
 	if r.Amount, err = a.Value(decimal); err != nil {

@@ -1,14 +1,15 @@
 package moneytable
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 )
 
@@ -66,8 +67,9 @@ func (t *Table) findCurrency() error {
 				continue
 			}
 			if sheet.CommonCurrencies(f.inName, found) == nil {
-				return t.Refuse("the amounts are in the column %s, but the column %s has the currency %q; set column=currency=%s if it applies to them, or else skip_column=%[4]s",
-					t.amount.Quoted(), t.currency.Quoted(), value, Argument(t.currency.Name))
+				return t.Refuse(advice.Newf("the amounts are in the column %s, but the column %s has the currency %q", t.amount.Quoted(), t.currency.Quoted(), value).
+					InText("; set column=currency=%s if it applies to them, or else skip_column=%[1]s", Argument(t.currency.Name)).
+					Offer(advice.Column(Currency, t.currency.Name), advice.Set("skip_column", t.currency.Name)))
 			}
 			f.inFile = sheet.CommonCurrencies(f.inFile, found)
 			f.mixed = f.mixed || f.inFile == nil
@@ -134,22 +136,27 @@ func (t *Table) checkOtherCurrencies() error {
 			}
 		case unspecified && c.HasNumbers():
 			if found := sheet.CommonCurrencies(c.currencies, c.signs); found != nil && !slices.Contains(found, assumed) {
-				return t.Refuse("the column %s has no currency, but the column %s is in %s; set the currency of the amounts, as in currency=%[3]s",
-					t.amount.Quoted(), c.Quoted(), found[0])
+				return t.refuseCurrency(fmt.Sprintf("the column %s is in %s", c.Quoted(), found[0]), found[0])
 			}
 		}
 	}
 	// A footnote may be about only some rows or another amount, and titles may contradict each other.
 	for _, text := range slices.Concat(t.sheet.Titles, t.footnotes) {
 		if found := currenciesInText(text); unspecified && found != nil && !slices.Contains(found, assumed) {
-			return t.Refuse("the column %s has no currency, but the file has the note %q; set the currency of the amounts, as in currency=%s",
-				t.amount.Quoted(), entry.Clip(text), found[0])
+			return t.refuseCurrency(fmt.Sprintf("the file has the note %q", entry.Clip(text)), found[0])
 		}
 	}
 	if unspecified && t.amount.nonZero && (t.currency == nil || t.currency.Count == 0) {
-		t.note(0, 1, "the file has no currency, so new amounts are in %s; for another one, set currency=CODE", t.defaultCurrency)
+		m := advice.Newf("the file has no currency, so new amounts are in %s", t.defaultCurrency).InText("; for another one, set currency=CODE").Offer(advice.Ask("currency"))
+		t.notices = append(t.notices, api.Notice{Notice: m.Error(), Times: 1, Advice: &m.Advice})
 	}
 	return nil
+}
+
+// refuseCurrency returns an error for amounts without a currency, where some evidence suggests one.
+func (t *Table) refuseCurrency(evidence, currency string) error {
+	return t.Refuse(advice.Newf("the column %s has no currency, but %s", t.amount.Quoted(), evidence).
+		InText("; set the currency of the amounts, as in currency=%s", currency).Offer(advice.Set("currency", currency), advice.Ask("currency")))
 }
 
 // resolveCurrency returns the currency of an amount, given the currencies that its sign can stand
@@ -172,7 +179,7 @@ func (t *Table) resolveCurrency(signs []string, cell string) (string, error) {
 	case candidates == nil && t.mapping.Currency != "":
 		return t.mapping.Currency, nil
 	case candidates == nil && f.mixed:
-		return "", errors.New("the row has no currency, and the other rows have several; set currency=CODE for such rows")
+		return "", advice.Newf("the row has no currency, and the other rows have several").InText("; set currency=CODE for such rows").Offer(advice.Ask("currency"))
 	case candidates == nil:
 		if candidates = f.inFile; candidates == nil {
 			return "", nil
@@ -191,7 +198,11 @@ func (t *Table) resolveCurrency(signs []string, cell string) (string, error) {
 			return code, nil
 		}
 	}
-	return "", fmt.Errorf("the currency could be %s; set it, as in currency=%s", strings.Join(candidates, " or "), candidates[0])
+	m := advice.Newf("the currency could be %s", strings.Join(candidates, " or ")).InText("; set it, as in currency=%s", candidates[0])
+	for _, code := range candidates {
+		m.Offer(advice.Set("currency", code))
+	}
+	return "", m
 }
 
 // currencyCell returns the text in the row's column of currencies, or "" if there is none.

@@ -1,13 +1,13 @@
 package moneytable
 
 import (
-	"fmt"
 	"hash/maphash"
 	"slices"
 	"strings"
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 )
 
@@ -164,12 +164,11 @@ func (t *Table) findSubtotals(breakdowns []*breakdown) (lines []int, doubt error
 		if suspect == nil || doubt != nil || t.mapping.IgnoreTotals {
 			continue
 		}
-		remedy := "remove such rows"
+		m := advice.Newf("the row may be a subtotal of the rows that differ from it in the column %s; if it is, remove such rows", b.Quoted())
 		if suspect.name != "" {
-			remedy += " or set total_label=" + Argument(suspect.name)
+			m.InText(" or set total_label=%s", Argument(suspect.name)).Offer(advice.Set("total_label", suspect.name))
 		}
-		doubt = &entry.FormatError{Line: suspect.lines[0], Problem: fmt.Sprintf("the row may be a subtotal of the rows that differ from it in the column %s; "+
-			"if it is, %s, or else set ignore_totals=true", b.Quoted(), remedy)}
+		doubt = entry.NewFormatError(suspect.lines[0], m.InText(", or else set ignore_totals=true").Offer(ignoreTotals))
 	}
 	return nil, doubt
 }

@@ -22,6 +22,7 @@ import (
 	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 )
 
 // Currency is the name of the field for a column of currencies, which every table can have.
@@ -39,6 +40,8 @@ type Spec struct {
 
 	// Amount is the name of the field that holds the amount.
 	Amount string
+	// AmountNoun is what the summaries of messages call the amount.
+	AmountNoun string
 	// EnglishAmounts holds the English names of that field. They suggest a decimal point.
 	EnglishAmounts sheet.Words
 	// VagueAmounts holds the names of that field that are also used for other amounts.
@@ -137,7 +140,7 @@ func Open(src sheet.Source, spec *Spec, m api.TableMapping, defaultCurrency stri
 	}
 	t.Columns = newColumns(t.sheet.Names)
 	if t.byField, err = t.assign(t.Columns); err != nil {
-		err = t.Refuse("%v", err)
+		err = t.Refuse(err)
 	} else {
 		err = t.profile()
 	}
@@ -185,18 +188,18 @@ func (t *Table) Undecided() []*Column {
 	return slices.DeleteFunc(slices.Clone(t.Columns), func(c *Column) bool { return c.Explicit || c.Count == 0 || used[c.hash] })
 }
 
-// Refuse returns an error about the table's columns.
-func (t *Table) Refuse(format string, args ...any) error {
+// Refuse returns problem as an error about the table's columns.
+func (t *Table) Refuse(problem error) error {
 	names := make([]string, len(t.Columns))
 	for i, c := range t.Columns {
 		names[i] = c.Name
 	}
-	return &entry.FormatError{Line: t.sheet.Line, Problem: fmt.Sprintf(format, args...), Header: names}
+	return entry.NewFormatError(t.sheet.Line, problem).WithHeader(names)
 }
 
 // RefuseMissing returns an error for a missing column. The problem is followed by the parameter
 // that names a column for the field, and by the names of the unused columns.
-func (t *Table) RefuseMissing(problem, field string) error {
+func (t *Table) RefuseMissing(problem *advice.Message, field string) error {
 	const maxNames = 30
 	var names []string
 	for _, c := range t.Columns {
@@ -208,13 +211,14 @@ func (t *Table) RefuseMissing(problem, field string) error {
 	if len(names) > 0 {
 		unused = " (unused columns: " + strings.Join(names, ", ") + ")"
 	}
-	return t.Refuse("%s; if it has another name, set column=%s=NAME%s", problem, field, unused)
+	return t.Refuse(problem.InText("; if it has another name, set column=%s=NAME%s", field, unused).WithCode(advice.MissingColumn).Offer(advice.Column(field, "")))
 }
 
 // RefuseSkipped returns an error for an unused column whose values look like the named field.
 func (t *Table) RefuseSkipped(c *Column, looksLike, field string) error {
-	return t.Refuse("the column %s would be skipped, but its values look like %s, such as %s; to use it, set column=%s=%s, or else skip_column=%[5]s",
-		c.Quoted(), looksLike, c.Examples(), field, Argument(c.Name))
+	return t.Refuse(advice.Newf("the column %s would be skipped, but its values look like %s, such as %s", c.Quoted(), looksLike, c.Examples()).
+		InText("; to use it, set column=%s=%s, or else skip_column=%[2]s", field, Argument(c.Name)).
+		Offer(advice.Column(field, c.Name), advice.Set("skip_column", c.Name)))
 }
 
 // Quoted returns the name of c for a message.

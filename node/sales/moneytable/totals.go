@@ -10,6 +10,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/sheet"
+	"turnout/internal/advice"
 	"turnout/internal/money"
 )
 
@@ -150,8 +151,8 @@ func (t *Table) checkTotals() error {
 	case mismatch != nil && y.unreadable > 0:
 		t.note(mismatch.line, 1, "%s without the rejected ones", y.describe(mismatch))
 	case mismatch != nil:
-		return &entry.FormatError{Line: mismatch.line, Problem: y.describe(mismatch) +
-			"; check that the file is complete and unfiltered, or set ignore_totals=true to import the rows anyway"}
+		return entry.NewFormatError(mismatch.line, advice.Newf("%s; check that the file is complete and unfiltered", y.describe(mismatch)).
+			InText(", or set ignore_totals=true to import the rows anyway").Offer(ignoreTotals))
 	}
 	return nil
 }
@@ -380,6 +381,10 @@ func (y *tally) checkHiddenTotals() error {
 	if suspect == nil {
 		return nil
 	}
-	return &entry.FormatError{Line: suspect.line, Problem: fmt.Sprintf("the amount %s is the sum of other rows, so the row may be a total; if it is, remove it or set total_label=%s, or else set ignore_totals=true",
-		money.Format(suspect.amount), Argument(suspect.label))}
+	return entry.NewFormatError(suspect.line, advice.Newf("the amount %s is the sum of other rows, so the row may be a total", money.Format(suspect.amount)).
+		InText("; if it is, remove it or set total_label=%s, or else set ignore_totals=true", Argument(suspect.label)).
+		Offer(advice.Set("total_label", suspect.label), ignoreTotals))
 }
+
+// ignoreTotals is the choice to import the rows whatever the totals say.
+var ignoreTotals = advice.Set("ignore_totals", "true")

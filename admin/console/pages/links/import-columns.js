@@ -1,10 +1,10 @@
-import { sentence } from "../../lib/format.js";
 import { html } from "../../lib/preact.js";
-import { Button } from "../../ui/button.js";
+import { Question } from "../../ui/advice.js";
 import { ColumnMapper } from "../../ui/columns.js";
 import { Section } from "../../ui/form.js";
 import { Card, Notice } from "../../ui/page.js";
 import { fieldLabel } from "./describe.js";
+import { readAdvice } from "./import-advice.js";
 
 const toField = (name) => ({ name, label: fieldLabel(name), required: name === "slug" });
 const commonFields = ["slug", "target", "tags", "note"].map(toField);
@@ -16,12 +16,15 @@ const otherFields = [
 /** automaticMapping leaves the choice of all columns to the API. chosen maps fields to columns, and skipped lists columns. */
 export const automaticMapping = { chosen: {}, skipped: [] };
 
-function HeaderNotice({ problem, onSkipOthers }) {
-  if (problem.message.includes("there is no column")) {
-    return html`<${Notice}>Turnout doesn't recognize these columns. Choose the ones with the slug and the URL.<//>`;
-  }
-  const skip = problem.message.includes("did you mean") && html`<${Button} onClick=${onSkipOthers}>Ignore other columns<//>`;
-  return html`<${Notice} tone="warning" action=${skip}>${sentence(problem.message.replace(/^line \d+: |; nothing was changed$/g, ""))}<//>`;
+function HeaderNotice({ problem, onUse, onSkipOthers }) {
+  const { code, choices = [] } = problem.body.advice ?? {};
+  if (code === "missing-column") return html`<${Notice}>Turnout doesn't recognize these columns. Choose the ones with the slug and the destination.<//>`;
+  const column = code === "misspelled-column" && choices.find(({ parameter }) => parameter === "column");
+  const buttons = column ? [
+    { label: `Use “${column.value}” as ${fieldLabel(column.field)}`, apply: () => onUse(column.field, column.value) },
+    { label: "Ignore other columns", apply: onSkipOthers },
+  ] : [];
+  return html`<${Question} advice=${{ text: readAdvice(problem.body).text, choices: buttons }} onChoose=${(apply) => apply()} />`;
 }
 
 /** ColumnsCard shows how the columns of a table are read, and lets the user change the mapping. It shows nothing for other files. */
@@ -44,7 +47,8 @@ export function ColumnsCard({ result, problem, loading, mapping, onChange }) {
   const ignored = result?.skipped_columns ?? [];
   return html`
     <${Card} title="Columns" description="Choose the column of the file for each field.">
-      ${problem?.body.header && html`<${HeaderNotice} problem=${problem} onSkipOthers=${() => change(value, header)} />`}
+      ${problem?.body.header && html`
+        <${HeaderNotice} problem=${problem} onUse=${(field, column) => change({ ...value, [field]: column })} onSkipOthers=${() => change(value, header)} />`}
       ${!value.target && !problem && result.rejected > 0 && html`<${Notice}>New links need a destination. Choose the column with the URL.<//>`}
       ${mapper(commonFields)}
       ${ignored.length > 0 && html`<p class="muted">Not imported: ${ignored.join(", ")}</p>`}

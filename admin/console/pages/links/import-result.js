@@ -3,20 +3,15 @@ import { html } from "../../lib/preact.js";
 import { RowErrors } from "../../ui/columns.js";
 import { Section } from "../../ui/form.js";
 import { Notice, Stats } from "../../ui/page.js";
+import { domainFields } from "../settings/fields.js";
 import { FieldChanges, LinkNames } from "./differences.js";
-
-/** formats lists the formats that can be imported as [name, label]. */
-export const formats = [
-  ["csv", "CSV"], ["xlsx", "Excel"], ["ndjson", "JSON Lines"], ["nginx", "nginx configuration"], ["nginx-server", "nginx server blocks"],
-  ["nginx-map", "nginx map"], ["htaccess", "Apache .htaccess"], ["rewrite-map", "Apache RewriteMap"], ["haproxy-map", "HAProxy map"],
-  ["cloudflare-bulk", "Cloudflare bulk redirects"], ["workers-kv", "Cloudflare Workers KV"], ["redirects-file", "_redirects file"],
-  ["netlify-toml", "netlify.toml"], ["vercel", "vercel.json"], ["nextjs", "next.config.js"], ["firebase", "firebase.json"], ["sink", "Sink"],
-  ["redirection", "WordPress Redirection"],
-];
+import { readAdvice } from "./import-advice.js";
 
 function describeSettings({ domain, settings, cleared = [] }) {
-  const changed = Object.entries(settings).filter(([, value]) => value !== null).map(([name, value]) => `${name} becomes ${value}`);
-  const changes = [...changed, ...cleared.map((name) => `${name} is removed`)].map((text) => text.replace(/^\w+/, (name) => name.replaceAll("_", " ")));
+  const label = (name) => `“${domainFields[name]?.label ?? name.replaceAll("_", " ")}”`;
+  const describe = (name, value) => domainFields[name]?.kind.describe?.(value) ?? value;
+  const changed = Object.entries(settings).filter(([, value]) => value !== null).map(([name, value]) => `${label(name)} becomes ${describe(name, value)}`);
+  const changes = [...changed, ...cleared.map((name) => `${label(name)} is removed`)];
   return `The import also changes the settings of ${domain === "*" ? "all domains" : domain}: ${changes.join(", ")}.`;
 }
 
@@ -32,10 +27,12 @@ export function ImportResult({ result }) {
     result.rejected > 0 && figure("Rows with errors", result.rejected),
   ];
   // The step that maps the columns already names the skipped ones.
-  const notes = result.notices.filter(({ notice }) => !notice.startsWith("unknown columns were skipped"))
-    .map((note) => ({ ...note, error: note.times > 1 ? `${note.notice} (${count(note.times)} times)` : note.notice }));
+  const notes = result.notices.filter(({ advice }) => advice?.code !== "skipped-columns");
+  const toRow = (row) => ({ ...row, error: `${readAdvice(row).text}${row.times > 1 ? ` (${count(row.times)} times)` : ""}` });
   const rows = (title, errors, total, open) => total > 0 && html`
-    <${Section} key=${title} title=${title} summary=${count(total)} open=${open}><${RowErrors} label=${title} errors=${errors} total=${total} /><//>`;
+    <${Section} key=${title} title=${title} summary=${count(total)} open=${open}>
+      <${RowErrors} label=${title} errors=${errors.map(toRow)} total=${total} />
+    <//>`;
   return html`
     <${Stats} items=${figures} />
     ${differences && result.deleted > 0 && html`<${Notice} tone="warning">${plural(result.deleted, "link")} will be deleted.<//>`}

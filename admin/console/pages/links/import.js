@@ -1,15 +1,17 @@
 import { post } from "../../lib/api.js";
-import { plural, sentence } from "../../lib/format.js";
+import { plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
-import { html, useState } from "../../lib/preact.js";
+import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
+import { Question, Questions } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { columnParams, FileDrop } from "../../ui/columns.js";
 import { CheckboxField, Section, SelectField, TextField, useForm } from "../../ui/form.js";
-import { Card, Loaded, Notice, Page } from "../../ui/page.js";
+import { Card, Loaded, Page } from "../../ui/page.js";
 import { undoChange } from "../operations/undo.js";
+import { formatLabel, formats, readAdvice } from "./import-advice.js";
 import { automaticMapping, ColumnsCard } from "./import-columns.js";
-import { formats, ImportResult } from "./import-result.js";
+import { ImportResult } from "./import-result.js";
 
 const changedCount = (result) => result.created + result.updated + result.deleted;
 
@@ -23,18 +25,21 @@ async function upload(file, query, signal) {
   }
 }
 
-function ProblemNotice({ problem }) {
+function ProblemNotice({ problem, onChoose }) {
   const messages = {
-    "rejected-lines": problem.message.startsWith("lines rejected") && "To delete the links that aren't in the file, all of its rows must be valid.",
+    "rejected-lines": !problem.body.advice && "To delete the links that aren't in the file, all of its rows must be valid.",
     "empty-set": "The file has no links, so it would delete all of yours.",
     "newer-links": "Nothing was imported, because someone edited links in the meantime. Try again.",
   };
-  return html`<${Notice} tone="bad">${messages[problem.kind] || sentence(problem.message)}<//>`;
+  const advice = messages[problem.kind] ? { text: messages[problem.kind], choices: [] } : readAdvice(problem.body);
+  return html`<${Question} tone="bad" advice=${advice} onChoose=${onChoose} />`;
 }
 
 function Options({ form }) {
-  const bind = (name) => ({ value: form.values[name], onChange: (value) => form.set({ [name]: value }) });
+  // Answers to the API's questions may not be valid with other options.
+  const bind = (name) => ({ value: form.values[name], onChange: (value) => form.set({ [name]: value, answers: {} }) });
   const [domain, setDomain] = useState(form.values.domain);
+  useEffect(() => setDomain(form.values.domain), [form.values.domain]);
   const scope = form.values.domain ? `of ${form.values.domain}` : "of all domains";
   return html`
     <${Section} title="Options">
@@ -49,9 +54,11 @@ function Options({ form }) {
     <//>`;
 }
 
-function Steps({ file, options, onDone }) {
+function Steps({ file, form, onDone }) {
+  const options = form.values;
   const [mapping, setMapping] = useState(automaticMapping);
   const query = {
+    ...options.answers,
     format: options.format,
     mode: options.replace ? "replace" : "merge",
     domain: options.domain,
@@ -64,12 +71,16 @@ function Steps({ file, options, onDone }) {
   const render = ({ result, problem }) => {
     const changed = problem ? 0 : changedCount(result);
     const ready = !preview.loading && !problem && changed + result.settings.length > 0;
-    const format = formats.find(([name]) => name === result?.format)?.[1];
+    const format = formatLabel(result?.format);
+    const choose = (change) => form.set(change(options));
+    // A problem with advice repeats the first of the errors.
+    const messages = result && !problem?.body.advice ? [...result.errors, ...result.notices] : [];
     return html`
       <${ColumnsCard} result=${result} problem=${problem} loading=${preview.loading} mapping=${mapping} onChange=${setMapping} />
       ${!problem?.body.header && html`
         <${Card} title="Preview" description="Nothing has changed yet.${format ? ` The file was read as ${format}.` : ""}">
-          ${problem && html`<${ProblemNotice} problem=${problem} />`}
+          ${problem && html`<${ProblemNotice} problem=${problem} onChoose=${choose} />`}
+          <${Questions} list=${messages.map(readAdvice)} onChoose=${choose} />
           ${result && (!problem || result.rejected > 0) && html`<${ImportResult} result=${result} />`}
           <div class="form-actions">
             ${changed > 0 && result.rejected > 0 && html`<p class="muted">Rows with errors are skipped.</p>`}
@@ -99,20 +110,24 @@ function Outcome({ result, problem, onRestart }) {
 export default function Import() {
   const [chosen, setChosen] = useState(null); // { file, key }; the key restarts the steps for each file
   const [outcome, setOutcome] = useState(null);
-  const options = useForm({ format: "auto", domain: "", relative: false, replace: false });
+  const options = useForm({ format: "auto", domain: "", relative: false, replace: false, answers: {} });
   const restart = () => {
     setChosen(null);
     setOutcome(null);
     options.set({ replace: false });
   };
-  const hint = "Excel, CSV, the export of another shortener, or the redirects of a web server. A table needs columns for the slug and the URL.";
+  const chooseFile = (file) => {
+    setChosen({ file, key: (chosen?.key ?? 0) + 1 });
+    options.set({ answers: {} });
+  };
+  const hint = "Excel, CSV, the export of another shortener, or the redirects of a web server. A table needs columns for the slug and the destination.";
   return html`
     <${Page} title="Import links" description="You see what will change before anything is imported." back=${{ href: href("links"), label: "Links" }}>
       ${outcome ? html`<${Outcome} ...${outcome} onRestart=${restart} />` : html`
         <${Card}>
-          <${FileDrop} label="File" hint=${hint} file=${chosen?.file} onChange=${(file) => setChosen({ file, key: (chosen?.key ?? 0) + 1 })} />
+          <${FileDrop} label="File" hint=${hint} file=${chosen?.file} onChange=${chooseFile} />
           <${Options} form=${options} />
         <//>
-        ${chosen && html`<${Steps} key=${chosen.key} file=${chosen.file} options=${options.values} onDone=${setOutcome} />`}`}
+        ${chosen && html`<${Steps} key=${chosen.key} file=${chosen.file} form=${options} onDone=${setOutcome} />`}`}
     <//>`;
 }

@@ -73,8 +73,9 @@ async function planLink(name, target) {
   const row = new Blob([`Name\tURL\n"${name.replaceAll('"', '""')}"\t"${target.replaceAll('"', '""')}"\n`]);
   const { partners: [planned], errors: [rejected] } = await post("/v1/import/partners", row, { query: { dry_run: true } });
   if (!rejected) return planned;
-  const [, problem] = rejected.error.match(/^target: (.*)/s) ?? [];
-  throw problem ? new FieldError("target", problem) : new FieldError("name", rejected.error.replace(/; .*/s, ""));
+  const { code, field, summary = rejected.error } = rejected.advice ?? {};
+  if (code === "name-taken") throw new FieldError("name", "a partner, a tag or a link already has this name");
+  throw new FieldError(field === "target" ? "target" : "name", summary);
 }
 
 async function createPartner(values) {

@@ -1,11 +1,12 @@
 import { shortURL } from "../../lib/address.js";
 import { get, post } from "../../lib/api.js";
 import { saveCSV } from "../../lib/csv.js";
-import { plural, sentence } from "../../lib/format.js";
+import { plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { useSettled } from "../../lib/typing.js";
+import { adviceReader } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { ColumnMapper, columnParams, FileDrop, RowErrors } from "../../ui/columns.js";
 import { Form, Section, TextField } from "../../ui/form.js";
@@ -22,6 +23,8 @@ const fields = [
   { name: "slug", label: "Slug", hint: "By default, the name." },
   { name: "hold_days", label: "Holding period" },
 ];
+const readAdvice = adviceReader((name) => fields.find((field) => field.name === name)?.label ?? name);
+
 const example = [["Name", "Coupon", "Commission", "Destination URL"], ["Mia", "MIA10", "10%", "https://store.example/"]];
 
 // preview returns the result of a dry run. If the columns or a default value are refused, it returns { problem, header } instead.
@@ -30,8 +33,8 @@ async function preview(file, query, signal) {
     return await post("/v1/import/partners", file, { query: { ...query, dry_run: true }, signal });
   } catch (problem) {
     if (problem.status !== 400) throw problem;
-    const needsName = problem.message.includes("column=name");
-    return { problem: needsName ? "Choose the column that has the partners' names." : sentence(problem.message), header: problem.body.header };
+    const needsName = problem.body.advice?.code === "missing-column";
+    return { problem: needsName ? "Choose the column that has the partners' names." : readAdvice(problem.body).text, header: problem.body.header };
   }
 }
 
@@ -55,10 +58,10 @@ function Preview({ result, stale, onImport }) {
     <${Card} title="Preview" description="Each link is tagged with its partner's name and set up to track sales.">
       <${Form} submit=${submit} disabled=${stale || rejected > 0 || created === 0} onSubmit=${onImport}>
         ${rejected > 0 && html`<${Notice} tone="bad">${plural(rejected, "row")} can't be imported. Nothing is created until all rows are valid.<//>`}
-        <${RowErrors} errors=${errors} />
+        <${RowErrors} errors=${errors.map((row) => ({ ...row, error: readAdvice(row).text }))} />
         ${unpaid > 0 && html`<${Notice} tone="warning">${plural(unpaid, "partner")} would earn no commission.<//>`}
         ${created + rejected === 0 && html`<${Notice}>All of these partners already exist.<//>`}
-        ${notices.map(({ notice }) => html`<${Notice}>${sentence(notice)}<//>`)}
+        ${notices.map((note) => html`<${Notice}>${readAdvice(note).text}<//>`)}
         <${PartnerRows} partners=${partners} />
       <//>
     <//>`;

@@ -3,14 +3,15 @@ import { del, get, post } from "../../lib/api.js";
 import { plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html, useState } from "../../lib/preact.js";
+import { Question, Questions } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { FileDrop } from "../../ui/columns.js";
 import { confirmDialog } from "../../ui/dialog.js";
 import { CheckboxField, Form, SelectField, TextField, useForm } from "../../ui/form.js";
 import { Card, Loaded, Notice, Page } from "../../ui/page.js";
-import { readAdvice } from "./import-advice.js";
+import { mappingAdvice } from "./import-advice.js";
 import { Columns, mappingQuery, Options } from "./import-options.js";
-import { Outcome, Question, RowQuestions } from "./import-preview.js";
+import { Outcome } from "./import-preview.js";
 
 // typingDelay keeps the file from being sent again for each letter of an option.
 const typingDelay = 250;
@@ -75,6 +76,7 @@ function Preview({ kind, file, mapping, setMapping, onDone }) {
   const { preview, refusal } = result.data ?? {};
   const header = refusal?.body.header ?? (refusal && Object.values(mapping.columns ?? {}));
   const removing = Boolean(query.remove);
+  const readAdvice = mappingAdvice(kind, removing);
   const run = async (name) => {
     try {
       onDone({ ...(await send(kind, file, { ...query, save_mapping: name })), removing });
@@ -84,8 +86,8 @@ function Preview({ kind, file, mapping, setMapping, onDone }) {
     }
   };
   return html`
-    ${refusal && html`<${Question} advice=${readAdvice(refusal.message, kind.fieldLabel)} onChoose=${!result.loading && setMapping} />`}
-    ${preview && html`<${RowQuestions} kind=${kind} errors=${preview.errors} onChoose=${setMapping} />`}
+    ${refusal && html`<${Question} advice=${readAdvice(refusal.body)} onChoose=${!result.loading && setMapping} />`}
+    ${preview && html`<${Questions} list=${preview.errors.map(readAdvice)} onChoose=${setMapping} />`}
     ${(preview?.columns || header?.length > 0) && html`
       <${Card} title="Columns" description="Match the file's columns to the right fields."
         actions=${html`<${Button} onClick=${() => setMapping({})}>Reset<//>`}>
