@@ -96,7 +96,7 @@ func (s *Server) addConversion(w *response, r *request) error {
 	}
 	switch credited := in.Partner+in.Domain+in.Match+in.Slug != ""; {
 	case m.ClickID == "" && !credited:
-		return api.NewProblem(api.KindInvalid, "click_id: is missing; want the value that {click_id} put into the target URL, or else a partner or a link").At("click_id", "")
+		return api.NewProblem(api.KindInvalid, "click_id: is missing; want the value that {click_id} put into the URL, or else a partner or a link").At("click_id", "")
 	case m.ClickID != "" && credited:
 		return api.NewProblem(api.KindInvalid, "click_id: the click determines the partner and the link; want either a click ID or those").At("click_id", m.ClickID)
 	}

@@ -95,7 +95,7 @@ func (s *Server) missingFieldNotices(l *link.Link) (notices []string) {
 	}
 	missing := s.opts.MissingFields()
 	for _, w := range locationFields {
-		flags, unknown := missing[w.field]
+		remedy, unknown := missing[w.field]
 		if !unknown {
 			continue
 		}
@@ -112,9 +112,9 @@ func (s *Server) missingFieldNotices(l *link.Link) (notices []string) {
 		}
 		effect := "rules by " + w.singular + " don't work"
 		if unmatchable == len(l.Rules) && len(l.Split) == 0 && l.Target != "" {
-			effect = "everybody goes to the link's own target"
+			effect = "none of this link's rules can match"
 		}
-		notices = append(notices, "this server can't tell "+w.plural+", so "+effect+": start it with "+flags)
+		notices = append(notices, "Turnout can't detect visitors' "+w.plural+", so "+effect+": "+remedy)
 	}
 	return notices
 }

@@ -104,10 +104,10 @@ func TestLeasesAreNotWaitedForLong(t *testing.T) {
 func TestMissingFieldNotices(t *testing.T) {
 	a := newTestServer(t, func(o *admin.Options) {
 		o.MissingFields = func() map[string]string {
-			return map[string]string{"country": "--geoip or --country-header", "asn": "--asn"}
+			return map[string]string{"country": "choose a database", "asn": "add a database"}
 		}
 	})
-	const end = ": start it with --geoip or --country-header"
+	const end = ": choose a database"
 	for _, tt := range []struct {
 		name, link string
 		want       []string
@@ -116,13 +116,13 @@ func TestMissingFieldNotices(t *testing.T) {
 		{"a rule by device", `,"rules":[{"when":{"device":["mobile"]},"target":"https://m.example/"}]`, nil},
 		{"a rule by region", `,"rules":[{"when":{"region":["US-CA"]},"target":"https://m.example/"}]`, nil},
 		{"a rule by country", `,"max_clicks":10,"rules":[{"when":{"country":["DE"]},"target":"https://de.example/"}]`,
-			[]string{"this server can't tell countries, so everybody goes to the link's own target" + end}},
+			[]string{"Turnout can't detect visitors' countries, so none of this link's rules can match" + end}},
 		{"also one by device", `,"rules":[{"when":{"country":["DE"]},"target":"https://de.example/"},{"when":{"device":["mobile"]},"target":"https://m.example/"}]`,
-			[]string{"this server can't tell countries, so rules by country don't work" + end}},
+			[]string{"Turnout can't detect visitors' countries, so rules by country don't work" + end}},
 		{"one from elsewhere", `,"rules":[{"when":{"not":{"country":["DE"]}},"target":"https://world.example/"}]`,
-			[]string{"this server can't tell countries, so rules by country don't work" + end}},
+			[]string{"Turnout can't detect visitors' countries, so rules by country don't work" + end}},
 		{"a split", `,"rules":[{"when":{"asn":[3320]},"target":"https://t.example/"}],"split":[{"target":"https://a.example/","weight":1},{"target":"https://b.example/","weight":1}]`,
-			[]string{"this server can't tell networks, so rules by network don't work: start it with --asn"}},
+			[]string{"Turnout can't detect visitors' networks, so rules by network don't work: add a database"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			body := `{"slug":"a","target":"https://e.example/"` + tt.link + `}`

@@ -3841,6 +3841,7 @@ components:
         problem: {type: string}
         action: {type: string, description: What you can do about the problem}
         next_try: {type: string, format: date-time, description: When the node retries; immediately if you ask to renew it}
+        needs_terms: {type: boolean, description: 'True if the problem is that `acme.accept_terms` is not set; absent otherwise'}
     ConversionSettings:
       type: object
       description: How sales and leads can be reported, and for how long
@@ -5003,7 +5004,7 @@ components:
           required: [domains, by, domain, match, slug, revision]
           properties:
             domains: {type: array, description: 'The domains that were tried, up to the one that matched: the host, the longest existing wildcard, and `*`', items: {type: string}}
-            by: {type: string, enum: [nothing, reserved, exact, folded, without slash, nearly, prefix, regex, default target]}
+            by: {type: string, enum: [nothing, reserved, exact, folded, without slash, nearly, prefix, regex, default target, partner page], description: '`partner page` means that the host is `partner_page_host`, where no link is looked up'}
             domain: {type: string}
             match: {type: string}
             slug: {type: string}

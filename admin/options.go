@@ -197,7 +197,7 @@ type Options struct {
 	SpareMemory func() int64
 
 	// MissingFields returns the visitor properties, such as "country", that rules can use but this
-	// node cannot determine. Each value names the flags that would enable the property. If nil, no
+	// node cannot determine. Each value describes how to enable the property. If nil, no
 	// property is missing.
 	MissingFields func() map[string]string
 	GeoIP         GeoIP

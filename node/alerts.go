@@ -129,7 +129,7 @@ func (n *Node) probes() map[string]alerts.Probe {
 			if !n.acme.LacksTLSListener() {
 				return nil
 			}
-			return alertAbout(fmt.Sprintf("node %s has no --listen-tls, so it can't be reached over https", n.id))
+			return alertAbout(fmt.Sprintf("node %s lacks the start option --listen-tls, so it can't be reached over https", n.id))
 		},
 	}
 }
@@ -165,7 +165,7 @@ func (n *Node) failingSinks() (list []api.Alert) {
 			list = append(list, api.Alert{Subject: s.Name, Message: fmt.Sprintf("sink %s is down on node %s: %s", s.Name, n.id, s.LastError)})
 		}
 	}
-	return withAction(list, "Fix the destination. Meanwhile, clicks wait on disk.")
+	return withAction(list, "Fix the receiving system. Meanwhile, clicks wait on disk.")
 }
 
 // disagreeingPeers reports nodes that should form one cluster, but don't.
@@ -183,7 +183,7 @@ func (n *Node) disagreeingPeers() (list []api.Alert) {
 
 func (n *Node) brokenTargets() (list []api.Alert) {
 	for _, b := range n.store.BrokenTargets() {
-		list = append(list, api.Alert{Subject: b.URL, Since: b.Since, Message: "the target " + b.URL + " is broken: " + b.Reason})
+		list = append(list, api.Alert{Subject: b.URL, Since: b.Since, Message: "the destination " + b.URL + " is broken: " + b.Reason})
 	}
 	return withAction(list, "`turnout links list --broken` lists the links that use it.")
 }

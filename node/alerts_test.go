@@ -91,7 +91,7 @@ func TestStatusReportsProblemsOnStandardError(t *testing.T) {
 	if err := os.WriteFile(backups, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"scheduled backups to " + backups + " have failed", "the target " + gone.URL + "/deal is broken: 404"} {
+	for _, want := range []string{"scheduled backups to " + backups + " have failed", "the destination " + gone.URL + "/deal is broken: 404"} {
 		n.WaitFor("status reports that "+want, func() bool {
 			r := runOn(n, "status")
 			return r.Status == exitFailure && strings.Contains(r.ErrOut, want)

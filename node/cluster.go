@@ -75,6 +75,7 @@ func (n *Node) openHealth() error {
 		ClusterID:     n.identity.ClusterID(),
 		Store:         n.store,
 		Network:       n.network,
+		Declared:      n.options.Declared(),
 		CheckClickLog: n.clicks.Health,
 		CurlCommand:   n.adminAPI.Curl,
 		Logger:        n.logger,

@@ -98,6 +98,9 @@ func TestSuccessorIsReadyOnceClicksHaveTwoCopies(t *testing.T) {
 	clickFrom(old, 1)
 	waitProtected(a, "a", old.ID)
 	old.Stop()
+	a.WaitFor("the advice to restart or replace the node", func() bool {
+		return strings.Contains(a.Call(http.StatusOK, "GET", "/v1/cluster", ""), "start it again, or replace its machine")
+	})
 
 	b := turnout.Start(t, declared("b", peers[1], peers...)...)
 	b.WaitFor("readiness", b.Ready)

@@ -48,7 +48,7 @@ func TestCountryDatabaseIsDownloadedOncePerCluster(t *testing.T) {
 		t.Errorf("%d downloads, want 1", got)
 	}
 	wantContains(t, a.Call(201, "PUT", "/v1/links/region", `{"target":"https://x.example/","rules":[{"when":{"region":["NZ-OTA"]},"target":"https://y.example/"}]}`),
-		"can't tell regions", "ISO codes")
+		"can't detect visitors' regions", "ISO codes of regions in the settings")
 
 	b.Call(202, "POST", "/v1/geoip/update", "")
 	b.WaitFor("the failure", func() bool { return strings.Contains(b.Call(200, "GET", "/v1/geoip", ""), "not a gzip file") })

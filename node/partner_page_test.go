@@ -3,16 +3,19 @@ package node_test
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"turnout/clicklog/sink/sinktest"
+	"turnout/redirect/explain"
 	"turnout/scripts/freeport"
 )
 
@@ -99,6 +102,24 @@ func TestPartnerPageOverTLS(t *testing.T) {
 	if _, h := call(308, "GET", "http://partners.example/", ""); h.Get("Location") != "https://partners.example/" {
 		t.Errorf("plain HTTP leads to %q", h.Get("Location"))
 	}
+	// An explanation has the same response as a visit, although a link for all domains has the path /mia.
+	for address, status := range map[string]int{
+		"https://partners.example/": 200, "https://partners.example/mia": 404, "https://partners.example/robots.txt": 404, "http://partners.example/mia?a=1": 308,
+	} {
+		_, h := call(status, "GET", address, "")
+		var got explain.Explanation
+		if err := json.Unmarshal([]byte(n.Call(200, "GET", "/v1/explain?url="+url.QueryEscape(address), "")), &got); err != nil {
+			t.Fatal(err)
+		}
+		location := ""
+		if got.Result.Target != nil {
+			location = *got.Result.Target
+		}
+		if got.Lookup.By != explain.ByPartnerPage || got.Result.Status != status || location != h.Get("Location") || got.Result.Counts {
+			t.Errorf("%s is explained as %+v by %q to %q, want the partner page with %d to %q", address, got.Result, got.Lookup.By, location, status, h.Get("Location"))
+		}
+	}
+	n.Call(400, "GET", "/v1/explain?url=https://partners.example/v1/links", "")
 	call(403, "POST", "http://partners.example/v1/session", `{"token":"`+partner+`"}`)
 	call(302, "GET", "https://links.example/mia", "")
 	call(404, "GET", "https://links.example/v1/links", "", "Authorization", "Bearer "+partner)

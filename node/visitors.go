@@ -54,24 +54,25 @@ func (n *Node) openGeoDatabases() (err error) {
 }
 
 // missingGeoFields returns the geographic fields that this node can't determine. The result maps each
-// field to the flags that would provide it.
+// field to advice on how to provide it, which is also read by users who don't run the node.
 func (n *Node) missingGeoFields() map[string]string {
+	remedy := "an admin can choose a database with %s in the settings"
+	if n.options.GeoIP != "" {
+		remedy = "whoever runs Turnout can set its start option --geoip to a database with %s"
+	}
 	missing := map[string]string{}
-	if info, ok := n.geoDatabases.Places(); ok {
-		if !info.HasRegions {
-			missing["region"] = "--geoip and a database that has ISO codes of regions, such as GeoLite2-City"
-		}
-		if !info.HasCities {
-			missing["city"] = "--geoip and a database that has cities"
-		}
-	} else {
-		missing["region"], missing["city"] = "--geoip", "--geoip"
-		if n.options.CountryHeader == "" {
-			missing["country"] = "--geoip or --country-header"
-		}
+	info, ok := n.geoDatabases.Places()
+	if !ok && n.options.CountryHeader == "" {
+		missing["country"] = fmt.Sprintf(remedy, "countries")
+	}
+	if !ok || !info.HasRegions {
+		missing["region"] = fmt.Sprintf(remedy, "ISO codes of regions") + ", such as MaxMind's GeoLite2-City"
+	}
+	if !ok || !info.HasCities {
+		missing["city"] = fmt.Sprintf(remedy, "cities")
 	}
 	if n.options.ASN == "" {
-		missing["asn"] = "--asn"
+		missing["asn"] = "whoever runs Turnout can add a database of networks with its start option --asn"
 	}
 	return missing
 }

@@ -32,6 +32,7 @@ type dryRun struct {
 	findings []fraud.Finding // nil if fraud scoring is off
 	left     uint64          // clicks that this node has left under the link's limit
 	fixed    bool            // the path has a fixed response, which is not recorded
+	site     bool            // the request is for the host of the partner page; implies fixed
 }
 
 // noID is the click ID used in explanations. No real click has this ID, and postbacks for it are
@@ -57,7 +58,12 @@ func (s *Server) Explain(q explain.Input, t Overrides) (explain.Explanation, err
 		return explain.Explanation{}, err
 	}
 	s.describeVisitor(r)
-	s.decideDryRun(r)
+	if !s.isForSite(r) || s.bypassesSite(r.target.path) {
+		s.decideDryRun(r)
+	} else if s.decideSiteDryRun(r); r.status == 0 {
+		return explain.Explanation{}, &explain.InputError{Field: "url", Value: q.URL,
+			Want: "a URL that a visitor follows; this is the API of the partner page, whose response depends on who is signed in"}
+	}
 	r.click.Status = r.status
 	a := r.explanation(s)
 	for _, h := range headers {
@@ -81,6 +87,21 @@ func (s *Server) decideDryRun(r *request) {
 	r.end(stageLookup, status)
 }
 
+// decideSiteDryRun makes the same decision as [Server.serveSite] does for a direct connection.
+func (s *Server) decideSiteDryRun(r *request) {
+	r.dryRun.fixed, r.dryRun.site = true, true
+	r.fillClick(false)
+	switch secure, available := s.siteProtocol(r, false); {
+	case secure:
+		r.end(stageLookup, s.options.Site.Status(string(r.target.raw)))
+	case available:
+		r.end(stageLookup, 308)
+		r.location = s.secureSiteURL(r)
+	default:
+		r.end(stageLookup, 403)
+	}
+}
+
 // fillDryRun fills r with the request and the visitor that q describes.
 func (s *Server) fillDryRun(r *request, q *explain.Input, headers []explain.Header) error {
 	h := new(fasthttp.RequestHeader)
@@ -101,7 +122,7 @@ func (s *Server) fillDryRun(r *request, q *explain.Input, headers []explain.Head
 	default:
 		return &explain.InputError{Field: "url", Value: q.URL, Want: "a path without control bytes"}
 	}
-	if bytes.HasPrefix(r.target.path, []byte(pathPostback)) {
+	if bytes.HasPrefix(r.target.path, []byte(pathPostback)) && !s.isForSite(r) {
 		return &explain.InputError{Field: "url", Value: q.URL, Want: "a URL that a visitor follows; what " + pathPostback + " answers depends on what is reported"}
 	}
 	r.secure = strings.EqualFold(q.URL[:len("https")], "https")

@@ -63,7 +63,7 @@ func (r *request) explainVisitor() explain.Visitor {
 func (r *request) explainLookup() explain.Lookup {
 	m := &r.match
 	l := explain.Lookup{By: r.foundBy(), Domains: []string{}}
-	if l.By == explain.ByReserved {
+	if l.By == explain.ByReserved || l.By == explain.ByPartnerPage {
 		return l
 	}
 	found := l.By != explain.ByNothing
@@ -88,6 +88,8 @@ func (r *request) explainLookup() explain.Lookup {
 func (r *request) foundBy() string {
 	m, path := &r.match, r.target.path[1:]
 	switch {
+	case r.dryRun.site:
+		return explain.ByPartnerPage
 	case r.dryRun.fixed, r.decided == stageLookup && reserved(r.target.path):
 		return explain.ByReserved
 	case r.decided == stageLookup:
@@ -147,6 +149,9 @@ func (r *request) why(by stage) string {
 	m := &r.match
 	switch by {
 	case stageLookup:
+		if r.dryRun.site {
+			return "this host serves the partner page instead of links, and only over HTTPS"
+		}
 		if r.dryRun.fixed {
 			return "this path has its own answer, and isn't logged"
 		}

@@ -94,7 +94,7 @@ func (s *Server) warnProxyVisitor(c *conn, r *request) {
 	s.untrusted.all, s.untrusted.merged = s.metrics.totals()
 	s.untrusted.mu.Unlock()
 	s.options.Logger.Warn("a request was passed on by a proxy that is not trusted: "+
-		"the proxy counts as the visitor; if it is your balancer or CDN, name it with --trusted-proxy",
+		"the proxy counts as the visitor; if it is your balancer or CDN, add it to the node's start option --trusted-proxy",
 		"sender", r.client.String(), "setting", trustedProxySetting(r.client), "quiet", forwardWarningInterval)
 }
 

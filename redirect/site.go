@@ -22,6 +22,9 @@ type Site interface {
 	// Serve responds to a request that was made over HTTPS. It is never called by an event loop, so it
 	// may wait for disks and other nodes. It must limit its own concurrency.
 	Serve(r *SiteRequest) SiteResponse
+	// Status returns the status of the response to a GET request over HTTPS without credentials, for
+	// explanations. It has no side effects, and returns 0 if the status can't be known without them.
+	Status(target string) int
 }
 
 // A SiteRequest is a request to a [Site]. Header and Body may be used only until [Site.Serve] returns.
@@ -54,20 +57,14 @@ func changesSiteSession(h *fasthttp.RequestHeader) bool {
 // serveSite serves a request for the site's host, and reports whether it did. It leaves only health
 // checks and ACME challenges to the caller. These requests are not recorded.
 func (s *Server) serveSite(ctx *fasthttp.RequestCtx, c *conn, r *request) bool {
-	path := r.target.path
-	if string(path) == "/_/healthz" || string(path) == "/_/readyz" || s.options.Certificates.http01(path) != "" {
+	if s.bypassesSite(r.target.path) {
 		return false
 	}
 	defer s.releaseBody(&ctx.Request)
 	client, h := s.clientAddr(c, r), &ctx.Response.Header
 	h.SetCanonical(keyRobots, valueNoIndex)
-	// Any client may claim HTTPS, because a false claim exposes only its own requests. Some proxies end
-	// TLS without reporting the protocol, which is assumed if this server has no TLS port.
-	protocol := r.headers.field("x-forwarded-proto")
-	protocol, _, _ = bytes.Cut(protocol, comma)
-	unknown := len(protocol) == 0 && s.options.TLSPort == ""
-	if !r.secure && !equalFold(protocol, "https") && !(unknown && (c.trusted || c.fromProxyHeader)) {
-		s.requireHTTPS(ctx, r, !unknown)
+	if secure, available := s.siteProtocol(r, c.trusted || c.fromProxyHeader); !secure {
+		s.requireHTTPS(ctx, r, available)
 		return true
 	}
 	response := s.options.Site.Serve(&SiteRequest{
@@ -84,6 +81,21 @@ func (s *Server) serveSite(ctx *fasthttp.RequestCtx, c *conn, r *request) bool {
 	return true
 }
 
+// bypassesSite reports whether path gets the same response on the site's host as on any other.
+func (s *Server) bypassesSite(path []byte) bool {
+	return string(path) == "/_/healthz" || string(path) == "/_/readyz" || s.options.Certificates.http01(path) != ""
+}
+
+// siteProtocol reports whether a request for the site counts as HTTPS, and whether HTTPS is known to be
+// set up. proxied specifies whether the request came from a trusted proxy.
+func (s *Server) siteProtocol(r *request, proxied bool) (secure, available bool) {
+	// Any client may claim HTTPS, because a false claim exposes only its own requests. Some proxies end
+	// TLS without reporting the protocol, which is assumed if this server has no TLS port.
+	protocol, _, _ := bytes.Cut(r.headers.field("x-forwarded-proto"), comma)
+	unknown := len(protocol) == 0 && s.options.TLSPort == ""
+	return r.secure || equalFold(protocol, "https") || unknown && proxied, !unknown
+}
+
 // requireHTTPS responds to a plain HTTP request for the site. available specifies whether HTTPS is
 // known to be set up.
 func (s *Server) requireHTTPS(ctx *fasthttp.RequestCtx, r *request, available bool) {
@@ -95,10 +107,15 @@ func (s *Server) requireHTTPS(ctx *fasthttp.RequestCtx, r *request, available bo
 		ctx.Response.SetBodyString("This page is available only over HTTPS.\n")
 		return
 	}
+	h.SetStatusCode(308)
+	h.SetCanonical(keyLocation, s.secureSiteURL(r))
+}
+
+// secureSiteURL returns the URL of a request for the site with the scheme https.
+func (s *Server) secureSiteURL(r *request) []byte {
 	location := append([]byte("https://"), r.host...)
 	if s.options.TLSPort != "" && s.includeTLSPort(r) {
 		location = append(append(location, ':'), s.options.TLSPort...)
 	}
-	h.SetStatusCode(308)
-	h.SetCanonical(keyLocation, link.AppendRequestURI(location, r.target.raw))
+	return link.AppendRequestURI(location, r.target.raw)
 }

@@ -1,6 +1,11 @@
 package api
 
-import "time"
+import (
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
 
 // Values of [Alert.Severity].
 const (
@@ -31,12 +36,17 @@ type Alert struct {
 // Fails reports whether a makes "turnout status" fail.
 func (a *Alert) Fails() bool { return a.Severity != SeverityInfo && !a.Pending && !a.Muted }
 
-// Text returns the message, followed by the action.
+// Text returns the message, followed by the action. An action that is a sentence of its own follows a
+// period, and any other a semicolon.
 func (a *Alert) Text() string {
 	if a.Action == "" {
 		return a.Message
 	}
-	return a.Message + "; " + a.Action
+	message := strings.TrimSuffix(a.Message, ".")
+	if first, _ := utf8.DecodeRuneInString(a.Action); unicode.IsUpper(first) || strings.HasSuffix(a.Action, ".") {
+		return message + ". " + a.Action
+	}
+	return message + "; " + a.Action
 }
 
 // An AlertList is the response to GET /v1/alerts.

@@ -99,6 +99,9 @@ type Certificate struct {
 	Problem string     `json:"problem,omitempty"`
 	Action  string     `json:"action,omitempty"` // what the operator can do about Problem
 	NextTry *time.Time `json:"next_try,omitempty"`
+
+	// NeedsTerms is true if the problem is that the authority's terms have not been accepted.
+	NeedsTerms bool `json:"needs_terms,omitempty"`
 }
 
 // Describe sets the issuer, serial number and validity period from leaf.

@@ -17,11 +17,11 @@ func checkActions(e *api.BulkEdit) error {
 	case modifies && e.Delete:
 		return invalid("delete", "can't be combined with other actions")
 	case e.Replace != nil && e.Replace.Find == "":
-		return invalid("replace.find", "is empty; want the text to look for in the targets")
+		return invalid("replace.find", "is empty; want the text to look for")
 	case e.Replace != nil && e.Replace.With == nil:
 		return invalid("replace.with", `is missing; want the new text, or "" to remove the old one`)
 	case e.Replace != nil && len(*e.Replace.With) > link.MaxTarget:
-		return invalid("replace.with", "is %d bytes long; a target has at most %d", len(*e.Replace.With), link.MaxTarget)
+		return invalid("replace.with", "is %d bytes long; a URL has at most %d", len(*e.Replace.With), link.MaxTarget)
 	case len(e.AddTags) > link.MaxTags:
 		return invalid("add_tags", "has %d entries; a link has at most %d tags", len(e.AddTags), link.MaxTags)
 	case len(e.RemoveTags) > api.MaxListed:

@@ -3,7 +3,6 @@ package importer
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"net/url"
 	"regexp"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
@@ -34,7 +34,8 @@ type suspect struct {
 }
 
 func (s *suspect) loopError() error {
-	return fmt.Errorf("it redirects to itself: its target %s leads to this entry again; change the target, or add a link for that address", api.Clip(s.host+s.path))
+	const format = "it redirects to itself: its %s %s leads to this entry again; change the %[1]s, or add a link for that address"
+	return advice.Newf(format, "target", api.Clip(s.host+s.path)).WithSummary(format, "destination", api.Clip(s.host+s.path))
 }
 
 // findSuspect returns the suspect for a valid item, or nil if the item can't redirect to itself.

@@ -65,14 +65,14 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutVisitorsTurnedAway", Title: "Visitors get errors", Severity: api.SeverityCritical,
-		Action:  "It runs with --on-log-failure refuse. Check its disk.",
+		Action:  "It runs with the start option --on-log-failure refuse. Check its disk.",
 		Expr:    "increase(turnout_redirect_log_refusals_total[10m]) > 0",
 		Summary: "{{ $labels.instance }} answers 503 because it can't record clicks",
 		check:   increased("turnout_redirect_log_refusals_total", 10*time.Minute, "node {node} responded with 503 in the last 10 minutes, because it can't record clicks"),
 	},
 	{
 		Name: "TurnoutClicksUnsynced", Title: "Clicks are not synced", Severity: api.SeverityWarning,
-		Action:  "Its disk is slow, hangs or is full. After 5 s, --on-log-failure decides what happens. If --click-sync is 1s or more, raise this rule's threshold.",
+		Action:  "Its disk is slow, hangs or is full. After 5 s, the node's start option --on-log-failure decides what happens. If --click-sync is 1s or more, raise this rule's threshold.",
 		Expr:    "max_over_time(turnout_clicklog_unsynced_age_seconds[1m]) > 1",
 		Summary: "a power cut at {{ $labels.instance }} would lose the last {{ $value | humanizeDuration }} of clicks",
 		Timing:  Immediate, NotifyAfter: 30 * time.Second, ShownByNodes: true,
@@ -80,7 +80,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutRingFilling", Title: "Shared memory is filling up", Severity: api.SeverityCritical, For: 10 * time.Second,
-		Action:  "Check the disk. When the memory is full, --on-log-failure decides what happens.",
+		Action:  "Check the disk. When the memory is full, the node's start option --on-log-failure decides what happens.",
 		Expr:    "turnout_clicklog_ring_used_bytes > 0.5 * turnout_clicklog_ring_bytes",
 		Summary: "the shared memory of {{ $labels.instance }} is half full of clicks that the disk doesn't accept",
 		check:   ringFilling,
@@ -101,7 +101,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutClicksDropped", Title: "Clicks are deleted early", Severity: api.SeverityCritical,
-		Action:  "A sink is down, and --click-disk is full. Fix the sink, or raise --click-disk.",
+		Action:  "A sink is down, and the disk space for clicks is used up. Fix the sink, or raise the node's start option --click-disk.",
 		Expr:    "increase(turnout_clicklog_dropped_total[10m]) > 0 or (turnout_clicklog_dropped_total unless turnout_clicklog_dropped_total offset 10m) > 0",
 		Summary: "{{ $labels.instance }} is deleting clicks that some sinks don't have yet",
 		check:   increasedSinceStart("turnout_clicklog_dropped_total", 10*time.Minute, "node {node} is deleting clicks that some sinks don't have yet"),
@@ -151,7 +151,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutSinkBacklog", Title: "A sink has a backlog", Severity: api.SeverityWarning, For: 5 * time.Minute,
-		Action:  "docs/sinks.md shows how long --click-disk lasts.",
+		Action:  "Clicks wait on disk, up to the size in the node's start option --click-disk. docs/sinks.md shows how long that lasts.",
 		Expr:    "turnout_sink_waiting > 1e6",
 		Summary: "{{ $value | humanize }} clicks are waiting for the sink {{ $labels.sink }} of {{ $labels.instance }}",
 		check:   above("turnout_sink_waiting", 1e6, "{value} clicks are waiting for the sink {subject} of node {node}"),
@@ -295,7 +295,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutNoTLSListener", Title: "A node doesn't serve HTTPS", Severity: api.SeverityWarning, For: time.Hour,
-		Action: "Start it with --listen-tls.",
+		Action: "Restart it with the start option --listen-tls.",
 		Timing: Early,
 	},
 	{
@@ -315,7 +315,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutGeoIPUpdateFailing", Title: "The country database can't be updated", Severity: api.SeverityWarning, For: time.Hour,
-		Action: "Check the setting `geoip`, and that the leader can reach the provider. The previous database stays in use.",
+		Action: "Check the setting `geoip`, and that the provider can be reached. The previous database stays in use.",
 		Timing: Early, ClusterWide: true,
 	},
 	{
@@ -325,14 +325,14 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutUntrustedProxy", Title: "A proxy counts as one visitor", Severity: api.SeverityWarning, For: 15 * time.Minute,
-		Action: "If it is your load balancer or CDN, name it with --trusted-proxy.",
+		Action: "If it is your load balancer or CDN, add it to the node's start option --trusted-proxy.",
 		Timing: Early,
 	},
 
 	// Bans and fraud.
 	{
 		Name: "TurnoutBansWait", Title: "Offenders can't be banned", Severity: api.SeverityWarning, For: 2 * time.Minute,
-		Action:  "There is no leader, a node is too old to support bans, or there are more than 1,000 new offenders a second. The node's log says which.",
+		Action:  "There are more than 1,000 new offenders a second, or a cluster has no leader or a node that is too old to support bans. The node's log says which.",
 		Expr:    "turnout_bans_waiting > 0",
 		Summary: "{{ $labels.instance }} found offenders but can't ban them",
 		check:   above("turnout_bans_waiting", 0, "node {node} found {value} offenders but can't ban them"),
@@ -347,12 +347,12 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutPrivateAddressBanned", Title: "A private address is banned", Severity: api.SeverityWarning,
-		Action:      "If it is your load balancer, name it with --trusted-proxy, and lift the ban.",
+		Action:      "If it is your load balancer, add it to the nodes' start option --trusted-proxy, and lift the ban.",
 		ClusterWide: true,
 	},
 	{
 		Name: "TurnoutMostVisitsInvalid", Title: "Most visits are invalid", Severity: api.SeverityWarning, For: 5 * time.Minute,
-		Action:  "`turnout_fraud_signals_total` says why. If it's `banned` or `rate_ip`, a load balancer may be missing from --trusted-proxy: see `turnout status`.",
+		Action:  "`turnout_fraud_signals_total` says why. If it's `banned` or `rate_ip`, a load balancer may be missing from the start option --trusted-proxy: see `turnout status`.",
 		Expr:    `sum by (job) (rate(turnout_fraud_visits_total{verdict="invalid"}[5m])) > 0.5 * sum by (job) (rate(turnout_fraud_visits_total[5m])) > 0.5`,
 		Summary: "more than half of the visits to {{ $labels.job }} are invalid",
 		check:   mostVisitsInvalid,
@@ -361,7 +361,7 @@ var Conditions = []Condition{
 	// Conversions.
 	{
 		Name: "TurnoutConversionsWait", Title: "Conversions aren't logged", Severity: api.SeverityWarning, For: 5 * time.Minute,
-		Action:  "They are safe. Either there is no leader, or the node can't write to its click log: its log says which.",
+		Action:  "They are safe. The node can't write to its click log or, in a cluster, reach a leader. Its log says which.",
 		Expr:    "turnout_conversions_waiting > 0",
 		Summary: "conversions that {{ $labels.instance }} accepted aren't in the click log yet, and so in no sink",
 		check:   above("turnout_conversions_waiting", 0, "{value} conversions that node {node} accepted aren't in the click log yet, and so in no sink"),
@@ -393,7 +393,7 @@ var Conditions = []Condition{
 
 	// Links.
 	{
-		Name: "TurnoutTargetsBroken", Title: "A target is broken", Severity: api.SeverityWarning,
+		Name: "TurnoutTargetsBroken", Title: "A destination is broken", Severity: api.SeverityWarning,
 		Action:      "`turnout links list --broken` lists the links with the reasons. Targets are only checked if the settings have `check_targets`.",
 		Expr:        "max by (job) (turnout_broken_targets) > 0",
 		Summary:     "{{ $value }} link targets of {{ $labels.job }} are broken",
@@ -401,7 +401,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutTrafficSpike", Title: "A link's traffic has jumped", Severity: api.SeverityInfo,
-		Action:      "Check that its target copes. If you didn't expect the visitors, `turnout report` shows where they come from.",
+		Action:      "Check that its destination copes. If you didn't expect the visitors, `turnout report` shows where they come from.",
 		ClusterWide: true, RevealsClicks: true, Linger: 10 * time.Minute,
 	},
 	{
@@ -413,7 +413,7 @@ var Conditions = []Condition{
 	// Backups.
 	{
 		Name: "TurnoutBackupOld", Title: "The last backup is old", Severity: api.SeverityWarning,
-		Action:      "The leader's log says why it can't write to --backup-to. Without --backup-to, there are no backups, and this alert never fires.",
+		Action:      "The node's log (in a cluster, the leader's) says why it can't write to the place in its start option --backup-to. Without that option, there are no backups, and this alert never fires.",
 		Expr:        "min by (job) (turnout_backup_age_seconds) > 2 * max by (job) (turnout_backup_interval_seconds)",
 		Summary:     "the last good backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old",
 		ClusterWide: true,
@@ -428,7 +428,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutBackupFailed", Title: "A backup failed", Severity: api.SeverityWarning,
-		Action:      "`turnout alerts` shows the cause. The leader retries within five minutes.",
+		Action:      "`turnout alerts` shows the cause. The backup is retried within five minutes.",
 		Expr:        "increase(turnout_backup_failures_total[1h]) > 0",
 		Summary:     "a scheduled backup failed on {{ $labels.instance }}",
 		ClusterWide: true,

@@ -16,7 +16,7 @@ const logInterval = time.Minute
 
 // balancerHint is the advice given when a private address is banned. Such an address is more likely
 // to be a load balancer than a visitor.
-const balancerHint = "is it a balancer? name it with --trusted-proxy, and lift the ban"
+const balancerHint = "if it is your load balancer, add it to the nodes' start option --trusted-proxy, and lift the ban"
 
 // A banSummary accumulates the bans that this node has added since it last logged them.
 type banSummary struct {

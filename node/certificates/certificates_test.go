@@ -312,7 +312,7 @@ func TestAllNodesReportMissingDNSCommand(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.refresh()
-	if w := other.Warnings(); len(w) != 1 || !strings.Contains(w[0], "start node a, the leader, with --dns-command") || strings.Contains(w[0], "next try") {
+	if w := other.Warnings(); len(w) != 1 || !strings.Contains(w[0], "give node a, the leader, the start option --dns-command") || strings.Contains(w[0], "next try") {
 		t.Errorf("%q", w)
 	}
 	if runSchedule(t, other); a.called("order") != 1 {

@@ -148,9 +148,9 @@ func (m *Manager) remedyForError(err error, p *acme.Error) string {
 	case errors.Is(err, errExternalKey):
 		return "set acme.external_account in the settings again: after a restore its secret can't be read"
 	case errors.Is(err, errNoDNSCommand):
-		return fmt.Sprintf("start node %s, the leader, with --dns-command, like all other nodes", m.opts.NodeID)
+		return fmt.Sprintf("give node %s, the leader, the start option --dns-command, like all other nodes", m.opts.NodeID)
 	case errors.Is(err, errDNSCommand):
-		return fmt.Sprintf("make sure that the --dns-command program on node %s sets the record within %d minutes", m.opts.NodeID, dnsTimeout/time.Minute)
+		return fmt.Sprintf("make sure that the program in the start option --dns-command of node %s sets the record within %d minutes", m.opts.NodeID, dnsTimeout/time.Minute)
 	case errors.Is(err, errNoChallenge):
 		return "choose another authority with acme.directory in the settings"
 	case errors.Is(err, context.DeadlineExceeded), p != nil && p.StatusCode >= 500:

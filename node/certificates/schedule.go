@@ -130,7 +130,7 @@ var errNoDNSCommand = errors.New("a wildcard certificate needs a DNS record, but
 // host.
 func (m *Manager) CheckOrder(host string) error {
 	if m.checkSupported(host) != nil {
-		return errors.New("can't get a wildcard certificate yet: start the nodes with --dns-command, a program that sets DNS records")
+		return errors.New("can't get a wildcard certificate yet: the nodes need the start option --dns-command, a program that sets DNS records")
 	}
 	return nil
 }

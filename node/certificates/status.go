@@ -55,10 +55,11 @@ func (m *Manager) describe(host string, d *domain, a *account, revision uint64, 
 	authority := settings.ACMESettings()
 	switch {
 	case !authority.AcceptTerms:
+		c.NeedsTerms = true
 		setProblem("nobody has accepted the terms of the authority "+authority.Directory,
 			"accept them: "+m.opts.CurlCommand("PATCH", "/v1/settings", `{"acme":{"accept_terms":true}}`))
 	case m.checkSupported(host) != nil:
-		setProblem(m.checkSupported(host).Error(), "start the nodes with --dns-command")
+		setProblem(m.checkSupported(host).Error(), "restart the nodes with the start option --dns-command")
 	case d != nil && d.Failure.appliesTo(revision, authority.Directory):
 		setProblem(d.Failure.Problem, d.Failure.Action)
 		if d.Failure.RetryAt.After(d.Failure.At) {
@@ -68,7 +69,7 @@ func (m *Manager) describe(host string, d *domain, a *account, revision uint64, 
 		setProblem(a.Failure.Problem, a.Failure.Action)
 		c.NextTry = &a.Failure.RetryAt
 	case d.overdue(now):
-		setProblem("it has not been renewed, and expires at "+c.NotAfter.Format(time.RFC3339), "see why in the log of the leader, where component=certificates")
+		setProblem("it has not been renewed, and expires at "+c.NotAfter.Format(time.RFC3339), "see why in the node's log (in a cluster, the leader's), where component=certificates")
 	case d != nil && d.Explanation != "" && d.certificate != nil && d.RenewAt.Before(now):
 		setProblem("the authority wants the certificate to be replaced", "no action needed: it will be replaced automatically; the reason: "+d.Explanation)
 		if c.RenewAt.After(now) {

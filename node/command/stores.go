@@ -38,7 +38,7 @@ func storesCommand() *cobra.Command {
 - unattributed: the order has no valid click ID and no partner's coupon
 - ignored: Turnout doesn't use the event
 - test: the order is from the store's test mode, and isn't counted
-- waiting: the event is stored, and will be booked when there is a leader
+- waiting: the event is stored, and will be booked as soon as the node can write
 - invalid: the signature is valid, but the event can't be read
 - refused: the store got an error, usually for a bad signature
 

@@ -32,6 +32,8 @@ type Options struct {
 	ClusterID string
 	Store     *raftstore.Store
 	Network   *peer.Network
+	// Declared is true if this node was started with --peers, so that empty nodes join by themselves.
+	Declared bool
 	// CheckClickLog returns an error if this node can't sync its click log.
 	CheckClickLog func() error
 	// CurlCommand returns a shell command that calls this node's admin API, for use in hints.

@@ -27,7 +27,11 @@ func (w *Watcher) hint(m raftstore.Member, s *memberStatus) string {
 	case m.ID == w.options.NodeID && w.removed.Load() != nil:
 		return "it was removed from the cluster"
 	case s.leaderless(now):
-		return "no leader: redirects work, but links can't be changed until a majority of the voters is reachable. If their addresses have changed, start each with --join and the new address of another"
+		const noLeader = "no leader: redirects work, but links can't be changed until a majority of the voters is reachable. "
+		if w.options.Declared {
+			return noLeader + "Start them again, and check that the start option --peers leads to them"
+		}
+		return noLeader + "If their addresses have changed, start each with --join and the new address of another"
 	case m.Role != m.Wanted && m.Wanted == raftstore.Voter:
 		return "it becomes a voter once it has caught up"
 	}
@@ -43,8 +47,20 @@ func (w *Watcher) unreachableHint(m raftstore.Member, err error) string {
 		return "its certificate isn't from this cluster: " + rootCause(err) + "; if the cluster was recovered from another node, this node still belongs to the old one"
 	case errors.Is(err, peer.ErrRefused):
 		return "it refuses this node: " + rootCause(err)
+	case w.options.Declared && w.removed.Load() == nil:
+		return fmt.Sprintf("it doesn't answer: %s; %s", rootCause(err), w.declaredHint(m))
 	}
 	return fmt.Sprintf("it doesn't answer: %s; if its machine is gone for good: %s", rootCause(err), w.removalHint(m))
+}
+
+// declaredHint returns advice about an unreachable member of a declared cluster, where a new node takes
+// the place of a lost one by itself.
+func (w *Watcher) declaredHint(m raftstore.Member) string {
+	if w.options.Store.Status().Leader == "" {
+		return "start it again; it can't be replaced without a majority of the voters, so if they are gone for good, see turnout recover --help"
+	}
+	return "start it again, or replace its machine: a node with the same settings and an empty data directory takes its place. " +
+		"To remove it without a replacement: " + w.removalHint(m)
 }
 
 // rootCause returns the message of err without the prefixes that describe the failed request.

@@ -69,6 +69,18 @@ func (s *Server) Serve(r *redirect.SiteRequest) redirect.SiteResponse {
 	return redirect.SiteResponse{Status: w.status, Header: w.header, Body: w.body.Bytes()}
 }
 
+// Status implements [redirect.Site]. It isn't rate-limited, because only users of the admin API cause it.
+func (s *Server) Status(target string) int {
+	u, err := url.ParseRequestURI(target)
+	switch {
+	case err != nil:
+		return http.StatusNotFound
+	case strings.HasPrefix(u.Path, "/v1/"):
+		return 0
+	}
+	return s.run(&http.Request{Method: http.MethodGet, URL: u, RequestURI: target, Host: s.host(), Header: http.Header{}, Body: http.NoBody}).status
+}
+
 func (s *Server) respond(in *redirect.SiteRequest) *buffer {
 	target, err := url.ParseRequestURI(in.Target)
 	if err != nil {

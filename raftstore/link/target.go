@@ -153,7 +153,7 @@ func (u *targetURL) check(s *Settings) error {
 		return err
 	}
 	if !s.allowsHost(host) {
-		return fmt.Errorf("has the host %q, which is not among allowed_target_hosts", host)
+		return fmt.Errorf("has the host %q, which is not among the allowed domains; an admin can add it in the settings (allowed_target_hosts)", host)
 	}
 	return nil
 }

@@ -214,7 +214,7 @@ func (l *Link) checkTimes() error {
 		}
 	}
 	if l.StartsAt != nil && l.ExpiresAt != nil && !l.StartsAt.Before(*l.ExpiresAt) {
-		return strictjson.Errorf("expires_at", "%s is not after starts_at %s",
+		return strictjson.Errorf("expires_at", "%s is not after the start, %s",
 			l.ExpiresAt.Format(time.RFC3339), l.StartsAt.Format(time.RFC3339))
 	}
 	return nil

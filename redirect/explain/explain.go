@@ -85,7 +85,7 @@ type Visitor struct {
 // A Lookup describes the search for a link and its result.
 type Lookup struct {
 	// Domains lists the domains that were searched, in order, up to the matching domain. It is
-	// empty for a reserved path.
+	// empty for a reserved path and for the host of the partner page.
 	Domains  []string `json:"domains"`
 	By       string   `json:"by"` // one of the By* constants
 	Domain   string   `json:"domain"`
@@ -108,6 +108,8 @@ const (
 	// ByDefault means that no link matches, so the default target of the domain or the cluster is
 	// used.
 	ByDefault = "default target"
+	// ByPartnerPage means that the host serves the partner page, so no link is looked up.
+	ByPartnerPage = "partner page"
 )
 
 // A Step is the result of one stage of the pipeline.

@@ -58,7 +58,7 @@ func TestCreateAndEditLink(t *testing.T) {
 	p.waitText("This slug is already taken.")
 	p.fill("Slug", "hats")
 	p.click("Create link")
-	p.waitText("Link created.", "Visitors from Switzerland or Austria on mobile, except those with src=mail")
+	p.waitText("Link created. Destination URL: ", "Visitors from Switzerland or Austria on mobile, except those with src=mail")
 	l := n.storedLink("hats")
 	if want := "https://shop.example/de/Summer_Hats.html?x={{clik_id}}&utm_campaign=Hats%20%26%20caps&country={country}&click_id={click_id}#top"; l.Target != want {
 		t.Errorf("the target is\n%s, want\n%s", l.Target, want)

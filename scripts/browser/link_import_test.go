@@ -63,6 +63,7 @@ func TestImportLinks(t *testing.T) {
 	p.answer("may be misspelled", "Use “notte” as Note")
 	p.waitText("Import 1 link")
 	p.upload("File", "nginx.conf", "map $uri $new {\n/boots https://shop.example/boots;\n}\nserver { if ($new) { return 301 $new; } }\n")
+	p.click("Options")
 	p.fill("File format", "nginx map")
 	p.answer("the links will return 302", "Use the redirect type Permanent (301)")
 	p.click("Import 1 link")

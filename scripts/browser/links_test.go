@@ -220,7 +220,7 @@ func TestBrokenDestinationsAreMarked(t *testing.T) {
 	p.fill("Show", "Broken links")
 	p.waitLinkRows(1)
 	p.click("gone")
-	p.waitText("Broken since", "(status 404). Visitors go to "+shop.URL+"/ instead.")
+	p.waitText("Broken since", "(error 404). Visitors go to "+shop.URL+"/ instead.")
 	if text := p.run(`return document.querySelector("main").innerText`); strings.Contains(text, "Edit") || strings.Contains(text, "Delete") {
 		t.Errorf("a viewer is offered changes:\n%s", text)
 	}
@@ -261,6 +261,9 @@ func TestLinkPage(t *testing.T) {
 		t.Errorf("an Austrian with a phone goes to %q", got)
 	}
 	p.checkAccessibility("link-test")
+	n.call("PATCH", "/v1/settings", `{"partner_page_host":"partners.example"}`)
+	p.fill("Address", "https://partners.example/go/summer")
+	p.waitText("This domain is used for the partner page", "Error page (404)")
 	p.click("Close")
 	p.visit("link?slug=a&domain=*.shop.example")
 	p.click("Test")

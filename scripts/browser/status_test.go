@@ -30,7 +30,7 @@ func TestStatus(t *testing.T) {
 	p := openPage(t)
 	p.signIn(n)
 	p.visit("cluster", "Only one copy", "Accept the certificate authority's terms")
-	if rows := p.table("Nodes"); len(rows) != 1 || rows[0]["Role"] != "Leader" || rows[0]["Health"] != "Healthy" {
+	if rows := p.table("Nodes"); len(rows) != 1 || rows[0]["Role"] != "" || rows[0]["Health"] != "Healthy" {
 		t.Errorf("the nodes are %q", rows)
 	}
 	if rows := p.table("Certificates"); len(rows) != 1 || rows[0]["Status"] != "Failed" || rows[0]["Actions"] != "Open settings" {
@@ -53,12 +53,12 @@ func TestStatus(t *testing.T) {
 	})
 
 	// The alerts about the certificate are still pending, so only the broken target counts.
-	p.waitText("A target is broken", "Correct the destination", "1 alert", "Pending", "deal"+xssPayload, "Error 404", "requests per second")
+	p.waitText("A destination is broken", "Correct the destination", "1 alert", "Pending", "deal"+xssPayload, "Error 404", "requests per second")
 	p.checkAccessibilityWithNavigation("status") // Its indicator shows a warning.
-	p.click("Mute", "A target is broken")
+	p.click("Mute", "A destination is broken")
 	p.click("Mute alert")
 	p.waitText("Muted", "2 pending alerts")
-	p.click("Unmute", "A target is broken")
+	p.click("Unmute", "A destination is broken")
 	p.waitText("1 alert")
 
 	authority := httptest.NewTLSServer(http.NotFoundHandler())

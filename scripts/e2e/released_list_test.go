@@ -82,6 +82,10 @@ var secondReleaseCorrections = map[string]string{
 
 	`GET /v1/reports?since=2026-12-01&by=utm_campaign,day&sort=name`: "a restored backup now brings back its conversions; testShopBackup checks the revenue",
 
+	`GET /v1/explain?url=http://go.example/go/rules&country=DE&ip=203.0.113.50&at=2026-12-20T11:30:00Z&ua=curl/8.body.notices[0]`: rewordedNotice,
+	`GET /v1/explain?url=http://go.example/go/rules&country=DE&ip=203.0.113.50&at=2026-12-20T11:30:00Z&ua=curl/8.body.notices[1]`: rewordedNotice,
+	`GET /v1/explain?url=http://go.example/go/rules&country=DE&ip=203.0.113.50&at=2026-12-20T11:30:00Z&ua=curl/8.body.notices[2]`: rewordedNotice,
+
 	`GET /v1/changes?limit=5.body.changes[4].after`:   costsInHistory,
 	`GET /v1/changes?limit=5.body.changes[4].before`:  costsInHistory,
 	`GET /v1/changes?limit=5.body.changes[4].count`:   costsInHistory,
@@ -94,6 +98,7 @@ var secondReleaseCorrections = map[string]string{
 const costsInHistory = "the import of costs is now a change, and takes the last place on the page"
 
 const (
+	rewordedNotice = "the notice is prose, and now names the setting that provides a database"
 	optionalScopes = "a token that is bound to a partner has default scopes"
 	hiddenCosts    = "costs and profit are null for the new tokens that are bound to a partner"
 )

@@ -7,12 +7,23 @@ export const connectionLostAt = createStore(null);
 /** unauthorizedAt holds the time of the latest response that asked for a new sign-in. */
 export const unauthorizedAt = createStore(null);
 
+// The API explains these problems in terms of tokens, settings and consensus. The keys are kinds of problems.
+const plainMessages = {
+  "no-leader": "Turnout can't do this right now, but your links keep working. Nothing was changed. Try again in a moment.",
+  "outcome-unknown": "Turnout couldn't confirm this change. Check whether it was saved before you try again.",
+  "no-history": "History isn't available yet. It starts a day after an upgrade, or once an admin chooses under Settings how long to keep it.",
+  undone: "This change has already been undone.",
+};
+const notAllowed = "Your role doesn't allow this. An admin can do it, or change your role.";
+
 /** A Problem is a failed request. Its status is 0 if there was no response. */
 export class Problem extends Error {
   constructor(status, body) {
-    super(body.detail || body.title || `The server responded with status ${status}.`);
+    const kind = (body.type ?? "").replace("urn:turnout:problem:", "");
+    const plain = kind === "forbidden" && body.scopes ? notAllowed : plainMessages[kind];
+    super(plain || body.detail || body.title || `The server responded with status ${status}.`);
     this.status = status;
-    this.kind = (body.type ?? "").replace("urn:turnout:problem:", "");
+    this.kind = kind;
     this.field = body.field ?? body.parameter;
     this.body = body;
     // After several requests with an invalid token, the node responds with 429 instead of 401.

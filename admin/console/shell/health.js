@@ -70,5 +70,5 @@ export function ConnectionNotice() {
   const since = connectionLostAt.use();
   if (!since) return null;
   const time = day(since) === day(new Date()) ? clock(since, { second: "2-digit" }) : `${day(since)} ${clock(since)}`;
-  return html`<${Notice} tone="bad"><strong>Connection lost since ${time}.</strong> This page may be out of date. The console keeps trying.<//>`;
+  return html`<${Notice} tone="bad"><strong>Connection lost since ${time}.</strong> This page may be out of date. Trying to reconnect…<//>`;
 }

@@ -34,7 +34,7 @@ function CurrentPage({ page, params, user }) {
 function Content({ name, params, user }) {
   const page = Object.hasOwn(pages, name) && pages[name];
   if (!page) return html`<${Page} title="Page not found" description="Choose a page from the navigation." />`;
-  if (!mayOpen(page, user)) return html`<${Page} title="No access" description="Your role doesn't include this page. An admin can change that." />`;
+  if (!mayOpen(page, user)) return html`<${Page} title="No access" description="Your role doesn't have access to this page. An admin can change that." />`;
   return html`<${CurrentPage} key=${name} page=${page} params=${params} user=${user} />`;
 }
 

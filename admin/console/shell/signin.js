@@ -34,7 +34,7 @@ export function SignIn() {
   const form = useForm({ token: "" });
   route.use(); // The link for single sign-on has the current address.
   const sso = useLoad((signal) => get("/v1/session/methods", {}, { signal })).data?.sso;
-  const hint = html`If you were invited, open your invitation link. The first token is in the file <code>admin.token</code> in the data directory.`;
+  const hint = html`If you were invited, open your invitation link. If you have just installed Turnout, use the token in the file <code>admin.token</code> in its data directory.`;
   return html`
     <main class="centered">
       <div class="card">

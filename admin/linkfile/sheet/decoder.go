@@ -244,7 +244,8 @@ func (r *tableDecoder) cellText(col *column, cell *Cell, separator byte, line in
 		if cell.url != "" || cell.urlErr != nil {
 			address, err := cell.Address()
 			if err == nil && address != cell.Text {
-				r.text.Note(line, "", "targets were taken from the hyperlinks of their cells, not from the text that the cells show")
+				const rest = " were taken from the hyperlinks of their cells, not from the text that the cells show"
+				r.text.Advise(line, "", advice.Newf("targets"+rest).WithSummary("destinations"+rest))
 			}
 			return address, err
 		}

@@ -208,7 +208,7 @@ func (w *watchedLink) describeBreakage(c *raftstore.Change, o *outcome, editedSi
 	a.Change = strconv.FormatUint(c.ID, 10)
 	what := "changed how it redirects"
 	if c.Before.Target != c.After.Target {
-		what = fmt.Sprintf("changed its target from %s to %s", excerpt.Clip(c.Before.Target, 150), excerpt.Clip(c.After.Target, 150))
+		what = fmt.Sprintf("changed its destination from %s to %s", excerpt.Clip(c.Before.Target, 150), excerpt.Clip(c.After.Target, 150))
 	}
 	a.Message = fmt.Sprintf("the link %s has had %d conversions from %.0f clicks since change %s, where about %.0f were expected: %s %s",
 		excerpt.Clip(a.Subject, 100), o.observed, o.clicks, a.Change, o.expected, excerpt.Clip(c.Name, 80), what)

@@ -108,7 +108,7 @@ func TestBreakagesAreDetected(t *testing.T) {
 				s.loseSales(l, 15*day)
 				took, alerts := s.await(true, 4*day)
 				if a := alerts[0]; len(alerts) != 1 || a.Link.Slug != l.Slug || a.Change != change || !strings.HasSuffix(a.Action, "turnout undo "+change) ||
-					!strings.Contains(a.Message, "ann changed its target from https://shop.example/?cid={click_id} to https://shop.example/") {
+					!strings.Contains(a.Message, "ann changed its destination from https://shop.example/?cid={click_id} to https://shop.example/") {
 					t.Fatalf("got %+v, want change %s of %s", alerts, change, l.Slug)
 				}
 				l.Link, l.changes, delays = original, nil, append(delays, took)

@@ -236,7 +236,7 @@ func (h *Handler) authorize(p *redirect.Postback, rules *link.Conversions, now t
 		return binding, err
 	case p.Relayed:
 		return nil, maybeStale(forbidden("token", "%s needs no token, but it forwarded this request for another client: "+
-			"if it is a balancer, name it with --trusted-proxy", p.Client))
+			"if it is a load balancer, add it to the node's start option --trusted-proxy", p.Client))
 	}
 	return nil, nil
 }

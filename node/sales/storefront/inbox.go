@@ -34,7 +34,7 @@ const (
 	maxRecent = 1000
 )
 
-var errInboxFull = fmt.Errorf("%d events are waiting on this node, which is the maximum; check that the cluster has a leader", maxWaiting)
+var errInboxFull = fmt.Errorf("%d events are waiting on this node, which is the maximum; the node's status shows why it can't book them", maxWaiting)
 
 // An item is an event in the inbox. The fields other than Event are set only while it waits.
 type item struct {

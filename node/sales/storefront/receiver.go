@@ -220,7 +220,7 @@ func (r *Receiver) accept(req *storeformat.Request, format *storeformat.Format) 
 	case parsed.Ignored != "":
 		e.Outcome, e.Reason = api.StoreEventIgnored, parsed.Ignored
 	default:
-		e.Number, e.Outcome, e.Reason = parsed.Snapshot.Number, api.StoreEventWaiting, "the event is stored on the node that received it, and will be booked when the cluster has a leader"
+		e.Number, e.Outcome, e.Reason = parsed.Snapshot.Number, api.StoreEventWaiting, "the event is stored on the node that received it, and will be booked automatically"
 		it.Update, it.Test, it.ClickIDs, it.Coupons = parsed.Update, parsed.Test, parsed.ClickIDs, parsed.Coupons
 	}
 	booked, err := r.inbox.add(it)

@@ -20,7 +20,7 @@ function RenameDialog({ link, close }) {
       throw problem.kind === "exists" ? new FieldError("slug", "This slug is already taken.") : problem;
     }
   };
-  const hint = mayKeep ? "It becomes a separate link with the same settings." : "This isn't possible for a link with a click limit.";
+  const hint = mayKeep ? "The old address stays as a separate link with the same settings." : "This isn't possible for a link with a click limit.";
   return html`
     <${Dialog} title="Rename link" onClose=${close}>
       <${Form} form=${form} submit="Rename" onSubmit=${rename} onCancel=${close}>
@@ -48,7 +48,7 @@ export async function restoreLink(link) {
 export async function deleteLink(link) {
   const deleted = await confirmDialog({
     title: `Delete ${linkName(link)}?`,
-    body: "The link stops working at once. You can restore it for as long as the history keeps the change.",
+    body: "The link stops working at once. You can restore it for as long as the deletion is listed under History.",
     action: "Delete link",
     danger: true,
     run: () => del(linkPath(link)),

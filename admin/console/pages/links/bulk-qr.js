@@ -56,7 +56,7 @@ function Codes({ links: selected }) {
       ${links.slice(0, maxPreviewed).map((link) => html`
         <div><${QRCode} text=${shortURL(link, user)} /><small class="truncate">${linkName(link)}</small></div>`)}
     </div>
-    <${LinkNames} title="Left out, because they have no single short URL" links=${skipped} />
+    <${LinkNames} title="Skipped, because they don't have a single short URL" links=${skipped} />
     <div class="form-actions">
       <${Button} icon="download" disabled=${links.length === 0} onClick=${save("svg")}>Download SVG<//>
       <${Button} kind="primary" icon="download" disabled=${links.length === 0} onClick=${save("png")}>Download PNG<//>

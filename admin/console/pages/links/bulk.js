@@ -1,11 +1,12 @@
 import { post } from "../../lib/api.js";
-import { linkName, plural, sentence } from "../../lib/format.js";
+import { linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html, useState } from "../../lib/preact.js";
 import { Dialog } from "../../ui/dialog.js";
 import { FieldError, Form, TextField, useForm } from "../../ui/form.js";
 import { Loaded, Notice } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
+import { describeMessage } from "./describe.js";
 import { FieldChanges, LinkNames } from "./differences.js";
 import { TagsField } from "./fields.js";
 
@@ -32,10 +33,10 @@ export const bulkActions = [
     done: "updated",
     changes: (values) => ({ replace: { find: values["replace.find"], with: values["replace.with"] } }),
     fields: () => html`
-      <${TextField} name="replace.find" label="Find" hint="Searches all destinations, including rules and variants. Case matters." required autofocus />
+      <${TextField} name="replace.find" label="Find" hint="Searches all destinations, including rules and variants. The search is case-sensitive." required autofocus />
       <${TextField} name="replace.with" label="Replace with" />`,
   },
-  { label: "Disable", verb: "Disable", done: "disabled", changes: () => ({ enabled: false }), warning: "Visitors of a disabled link see an error page." },
+  { label: "Disable", verb: "Disable", done: "disabled", changes: () => ({ enabled: false }), warning: "Anyone who opens a disabled link sees an error page." },
   { label: "Enable", verb: "Enable", done: "enabled", changes: () => ({ enabled: true }) },
   { label: "Delete", verb: "Delete", done: "deleted", changes: () => ({ delete: true }), warning: "Deleted links stop working at once.", danger: true },
 ];
@@ -45,7 +46,7 @@ export const changedCount = (result) => result.updated + result.deleted;
 
 function Preview({ action, result }) {
   if (result.rejected > 0) {
-    const columns = [{ title: "Link", cell: linkName }, { title: "Problem", cell: (row) => sentence(row.error) }];
+    const columns = [{ title: "Link", cell: linkName }, { title: "Problem", cell: (row) => describeMessage(row.error) }];
     return html`
       <${Notice} tone="bad">${plural(result.rejected, "link")} can't be changed in this way, so no link will be changed.<//>
       <${Table} label="Problems" columns=${columns} rows=${result.errors.slice(0, 20)} />`;

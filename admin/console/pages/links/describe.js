@@ -1,5 +1,5 @@
 // These functions describe the fields of a link as text.
-import { count, dateTime, percent } from "../../lib/format.js";
+import { count, dateTime, percent, sentence } from "../../lib/format.js";
 
 const regionNames = new Intl.DisplayNames("en", { type: "region" });
 const alternatives = new Intl.ListFormat("en-GB", { type: "disjunction" });
@@ -8,7 +8,7 @@ const or = (list) => alternatives.format(list.map(String));
 const fieldLabels = {
   domain: "Domain",
   slug: "Slug",
-  match: "Matching",
+  match: "Match type",
   priority: "Priority",
   target: "Destination URL",
   macros: "Macros",
@@ -24,7 +24,7 @@ const fieldLabels = {
   split: "Split test",
   sticky: "Same variant for returning visitors",
   max_clicks: "Click limit",
-  over_target: "URL after the limit",
+  over_target: "URL after the click limit",
   fraud: "Invalid traffic",
   honeypot: "Honeypot",
   fallback: "Fallback URL",
@@ -33,9 +33,17 @@ const fieldLabels = {
   created_at: "Created",
   updated_at: "Edited",
 };
+const entryLabels = { rules: "Rule", split: "Variant" };
 
-/** fieldLabel returns the label of a link's field. */
-export const fieldLabel = (field) => fieldLabels[field] ?? field.replaceAll("_", " ");
+/** fieldLabel returns the label of a link's field, or of a path inside one, such as "rules[0].target". */
+export function fieldLabel(path) {
+  const [field, index] = path.split(/[[\].]/);
+  if (path.startsWith(`${field}[`) && field in entryLabels) return `${entryLabels[field]} ${Number(index) + 1}`;
+  return fieldLabels[field] ?? path.replaceAll("_", " ");
+}
+
+/** describeMessage turns a notice or error about a link into a sentence. The API starts such a message with the path of its field, if it has one. */
+export const describeMessage = (text) => sentence(text.replace(/^[a-z_]+(?:[[.]\S*)?(?=: )/, fieldLabel));
 
 /** choices lists [value, label] for the fields that have a fixed set of values. */
 export const choices = {
@@ -44,7 +52,7 @@ export const choices = {
     [302, "Temporary (302)"], [301, "Permanent (301)"], [303, "See other (303)"],
     [307, "Temporary, same method (307)"], [308, "Permanent, same method (308)"],
   ],
-  query: [["drop", "Don't pass on"], ["append", "Pass on"], ["override", "Pass on, replacing the destination's"]],
+  query: [["drop", "Don't pass on"], ["append", "Pass on"], ["override", "Pass on, and override duplicates"]],
   fraud: [["", "Follow the fraud policy"], ["flag", "Redirect, but don't count"], ["block", "Block"], ["reroute", "Send to another URL"]],
   weekday: ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"].map((day) => [day.slice(0, 3).toLowerCase(), day]),
 };

@@ -17,9 +17,9 @@ export function ExportDialog({ filters: { broken, ...filters }, close }) {
   return html`
     <${Dialog} title="Export links" onClose=${close}>
       <${Form} form=${form} submit="Download" onSubmit=${save} onCancel=${close}>
-        <p>The file has ${filtered ? "the links that match these filters" : "all links"}. You can edit it and import it again.</p>
+        <p>The file contains ${filtered ? "the links that match these filters" : "all links"}. You can edit it and import it again.</p>
         ${filtered && html`<${Details} items=${items} />`}
-        ${broken && html`<${Notice} tone="warning">It also has the links that aren't broken.<//>`}
+        ${broken && html`<${Notice} tone="warning">The filter for broken links doesn't apply, so the file also includes working links.<//>`}
         <${SelectField} name="format" label="Format" options=${[["xlsx", "Excel"], ["csv", "CSV"], ["ndjson", "JSON Lines"]]} />
       <//>
     <//>`;

@@ -23,7 +23,7 @@ const usedDestinations = (values) => [...(values.split.length > 0 ? values.split
 
 const pickMacro = () => openDialog((close) => html`
   <${Dialog} title="Add a macro" onClose=${close}>
-    <p class="muted">Turnout replaces a macro with its value at each click. It is added as a parameter, which you can then rename or move.</p>
+    <p class="muted">A macro is a placeholder that Turnout fills in at each click. It is added to the destination as a parameter, which you can rename or move.</p>
     <${Picker} label="Search macros" options=${macros.map(([name, description]) => [name, `{${name}}`, description])} onPick=${close} />
   <//>`);
 
@@ -32,7 +32,7 @@ export function DestinationField({ values, autofocus, onChange }) {
   const unknown = values.macros ? unknownMacros(values.target, values.slug) : [];
   const hint = [
     values.split.length > 0 && "While the split test runs, visitors go to its variants instead.",
-    unknown.length > 0 && `Turnout has no macro ${unknown.map((name) => `{${name}}`).join(" or ")}, and passes it on unchanged.`,
+    unknown.length > 0 && `Turnout has no macro ${unknown.map((name) => `{${name}}`).join(" or ")}, so that text stays as it is.`,
   ].filter(Boolean).join(" ") || "Macros such as {click_id} and {country} are filled in at each click.";
   const required = values.enabled && values.rules.length + values.split.length === 0;
   const add = async () => {
@@ -57,7 +57,7 @@ export function AttributionNotice({ form }) {
   const subject = destinations.length > 1 ? `${missing.length} of the ${destinations.length} destinations` : "The destination";
   return html`
     <${Notice} tone="warning" action=${html`<${Button} onClick=${fix}>Add click ID<//>`}>
-      <strong>Sales can't be attributed to this link.</strong> ${subject} won't receive the click ID. A network may need its own parameter for it.
+      <strong>Sales can't be attributed to this link.</strong> ${subject} won't receive the click ID. An affiliate network may expect it under another parameter name.
     <//>`;
 }
 
@@ -72,7 +72,7 @@ export function UTMSection({ form }) {
   const summary = utmParameters.map(([name]) => getParameter(shown, name)).filter(Boolean).join(" · ");
   return html`
     <${Section} title="UTM parameters" summary=${summary}>
-      <p class="muted">${shown ? "These are added to the destination, for the analytics of that site." : "Enter a destination first."}</p>
+      <p class="muted">${shown ? "These are added to the destination, so that its analytics can tell where visitors came from." : "Enter a destination first."}</p>
       <div class="fields">
         ${utmParameters.map(([name, label, example]) => html`
           <${TextField} label=${label} placeholder=${example} disabled=${!shown} value=${getParameter(shown, name)}

@@ -17,7 +17,7 @@ const field = (name) => ({ name, label: fieldLabel(name) });
 export function LimitsSection({ form }) {
   const { values } = form;
   const time = (name) => ({ ...field(name), hint: `${timeZone} time`, value: values[name], onChange: (value) => form.set({ [name]: value }) });
-  const otherwise = "Without it, visitors see an error page.";
+  const otherwise = "If you leave it empty, visitors see an error page.";
   return html`
     <${Section} title="Schedule and limits" open=${["starts_at", "expires_at", "max_clicks", "fallback"].some((name) => isSet(values[name]))}>
       <div class="fields">
@@ -27,7 +27,7 @@ export function LimitsSection({ form }) {
       </div>
       ${values.expires_at && html`<${URLField} ...${field("expired_target")} hint=${otherwise} />`}
       ${isSet(values.max_clicks) && html`<${URLField} ...${field("over_target")} hint=${otherwise} />`}
-      <${URLField} ...${field("fallback")} hint="Visitors go here while their destination is broken. This needs “Check destinations” in the settings." />
+      <${URLField} ...${field("fallback")} hint="Visitors go here while the destination is broken. “Check destinations” must be on under Settings." />
     <//>`;
 }
 
@@ -39,7 +39,7 @@ export function FraudSection({ form }) {
     <${Section} title="Fraud protection" open=${Boolean(fraud.action) || honeypot}>
       <${SelectField} label=${fieldLabel("fraud")} options=${choices.fraud} ...${bind("action")} />
       ${fraud.action === "reroute" && html`<${URLField} label="URL for invalid traffic" required ...${bind("target")} />`}
-      <${CheckboxField} ...${field("honeypot")} hint="For a hidden link that only bots can find. Every visitor's address is marked as fraudulent." />
+      <${CheckboxField} ...${field("honeypot")} hint="A trap for bots: use it only for a hidden link. Anyone who opens it is treated as fraudulent." />
     <//>`;
 }
 
@@ -50,11 +50,12 @@ export function AdvancedSection({ form, isNew }) {
   return html`
     <${Section} title="Advanced" open=${match === "regex" || Number(status) !== 302 || query !== "drop" || Boolean(policy) || !macros}>
       <div class="fields wide">
-        <${SelectField} ...${field("query")} options=${choices.query} hint="Parameters that are added to the short link, such as ?utm_source=mail." />
+        <${SelectField} ...${field("query")} options=${choices.query} hint="Whether parameters on the short link, such as ?utm_source=mail, reach the destination." />
         <${SelectField} ...${field("status")} options=${choices.status}
           hint=${permanent && "Browsers cache this redirect, so repeated clicks may be missed."} />
         ${permanent && html`<${TextField} ...${field("max_age")} type="number" min="0" max="31536000" placeholder="30" />`}
-        <${SelectField} ...${field("referrer_policy")} options=${[["", "Browser default"], ...referrerPolicies.map((name) => [name, name])]} />
+        <${SelectField} ...${field("referrer_policy")} options=${[["", "Browser default"], ...referrerPolicies.map((name) => [name, name])]}
+          hint="How much the destination learns about the page that had the link." />
         ${isNew && html`<${SelectField} ...${field("match")} options=${choices.match} />`}
         ${match === "regex" && html`<${TextField} ...${field("priority")} type="number" hint="Expressions with a lower number are tried first." />`}
       </div>

@@ -56,7 +56,7 @@ function ConditionControls({ row, name, onChange }) {
   if (!hasNames(row.field)) return html`<${ListField} name=${name} ...${props} value=${row.value} onChange=${setValue} />`;
   return html`
     <${TextField} label=${props.label} placeholder="Name" required value=${row.name} onChange=${(text) => onChange({ ...row, name: text })} />
-    <${SelectField} name=${row.value ? undefined : name} label="Comparison" options=${[["is", "is one of"], ["absent", "is absent"]]}
+    <${SelectField} name=${row.value ? undefined : name} label="Comparison" options=${[["is", "is one of"], ["absent", "is not set"]]}
       value=${row.value ? "is" : "absent"} onChange=${(choice) => setValue(choice === "is" ? [] : null)} />
     ${row.value && html`<${ListField} name=${name} ...${props} label="Values" value=${row.value} onChange=${setValue} />`}`;
 }
@@ -92,7 +92,7 @@ function Rule({ rule, index, onChange, actions }) {
       <${ConditionRows} path="${path}.when" ...${conditions} />
       ${rule.exceptions.length > 0 && html`
         <fieldset class="exceptions">
-          <p class="muted">Except if all of these match:</p>
+          <p class="muted">Unless all of these match:</p>
           <${ConditionRows} path="${path}.when.not" ...${exceptions} />
         </fieldset>`}
       <div class="row"><${AddCondition} label="Add condition" ...${conditions} /><${AddCondition} label="Add exception" ...${exceptions} /></div>

@@ -33,7 +33,7 @@ export function SplitEditor({ form }) {
     form.set(rest.length > 1 ? { split: rest } : { split: [], target: rest[0].target || target });
   };
   return html`
-    <p class="muted">Splits the traffic that matches no rule, so that you can compare the sales of several pages.</p>
+    <p class="muted">Divide visitors between several pages to see which sells best. Visitors who match a rule aren't included.</p>
     ${split.map(({ key }, i) => html`
       <${Variant} key=${key} split=${split} index=${i} onChange=${(next) => form.set({ split: split.with(i, next) })} onRemove=${() => remove(i)} />`)}
     <div><${Button} icon="plus" onClick=${add}>${split.length > 0 ? "Add variant" : "Start a split test"}<//></div>

@@ -1,13 +1,13 @@
 import { shortURL } from "../../lib/address.js";
 import { get, linkPath, patch, post } from "../../lib/api.js";
-import { linkName, plural, sentence } from "../../lib/format.js";
+import { linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html, useId, useState } from "../../lib/preact.js";
 import { href, linkHref, navigate } from "../../lib/router.js";
 import { CheckboxField, FieldError, Form, Section, TextField, useForm } from "../../ui/form.js";
 import { Card, Details, Notice, Page } from "../../ui/page.js";
 import { toast } from "../../ui/toast.js";
-import { describeValue, fieldLabel } from "./describe.js";
+import { describeMessage, describeValue, fieldLabel } from "./describe.js";
 import { TagsField } from "./fields.js";
 import { AttributionNotice, DestinationField, UTMSection } from "./form-destination.js";
 import { AdvancedSection, FraudSection, LimitsSection } from "./form-options.js";
@@ -77,7 +77,7 @@ export function LinkForm({ link, isNew, user }) {
   async function save() {
     try {
       const saved = isNew ? await post("/v1/links", { ...toKey(values), ...toFields(values) }) : await update();
-      toast([isNew ? "Link created." : "Link saved.", ...(saved.notices ?? []).map(sentence)].join(" "));
+      toast([isNew ? "Link created." : "Link saved.", ...(saved.notices ?? []).map(describeMessage)].join(" "));
       navigate(linkHref(saved), { replace: true });
     } catch (problem) {
       throw explain(problem);

@@ -13,6 +13,8 @@ import { formatLabel, formats, readAdvice } from "./import-advice.js";
 import { automaticMapping, ColumnsCard } from "./import-columns.js";
 import { ImportResult } from "./import-result.js";
 
+const defaultOptions = { format: "auto", domain: "", relative: false, replace: false, answers: {} };
+
 const changedCount = (result) => result.created + result.updated + result.deleted;
 
 // upload returns { result, problem }. A file that is refused can have both, since the API also reports what it has read so far.
@@ -31,7 +33,7 @@ function ProblemNotice({ problem, onChoose }) {
     "empty-set": "The file has no links, so it would delete all of yours.",
     "newer-links": "Nothing was imported, because someone edited links in the meantime. Try again.",
   };
-  const advice = messages[problem.kind] ? { text: messages[problem.kind], choices: [] } : readAdvice(problem.body);
+  const advice = messages[problem.kind] ? { text: messages[problem.kind], choices: [] } : readAdvice({ ...problem.body, detail: problem.message });
   return html`<${Question} tone="bad" advice=${advice} onChoose=${onChoose} />`;
 }
 
@@ -41,11 +43,12 @@ function Options({ form }) {
   const [domain, setDomain] = useState(form.values.domain);
   useEffect(() => setDomain(form.values.domain), [form.values.domain]);
   const scope = form.values.domain ? `of ${form.values.domain}` : "of all domains";
+  const summary = [formatLabel(form.values.format), form.values.domain, form.values.replace && "deletes other links"].filter(Boolean).join(", ");
   return html`
-    <${Section} title="Options">
+    <${Section} title="Options" summary=${summary}>
       <div class="fields wide">
         <${SelectField} label="File format" options=${[["auto", "Detect automatically"], ...formats]} ...${bind("format")} />
-        <${TextField} label="Domain" placeholder="All domains" hint="For the links that don't have one in the file." value=${domain} onChange=${setDomain}
+        <${TextField} label="Domain" placeholder="All domains" hint="Used for links that have no domain in the file." value=${domain} onChange=${setDomain}
           onBlur=${() => form.set({ domain: domain.trim() })} />
       </div>
       ${form.values.domain && html`<${CheckboxField} label="Destinations that are only a path are on this domain" ...${bind("relative")} />`}
@@ -67,7 +70,10 @@ function Steps({ file, form, onDone }) {
     skip_column: mapping.skipped,
   };
   const preview = useLoad((signal) => upload(file, { ...query, dry_run: true }, signal), [JSON.stringify(query)]);
-  const apply = async () => onDone(await upload(file, query));
+  const apply = async () => {
+    const { result, problem } = await upload(file, query);
+    onDone({ result: problem && options.replace ? null : result, problem }); // A failed replacement stores no links.
+  };
   const render = ({ result, problem }) => {
     const changed = problem ? 0 : changedCount(result);
     const ready = !preview.loading && !problem && changed + result.settings.length > 0;
@@ -83,6 +89,7 @@ function Steps({ file, form, onDone }) {
           <${Questions} list=${messages.map(readAdvice)} onChoose=${choose} />
           ${result && (!problem || result.rejected > 0) && html`<${ImportResult} result=${result} />`}
           <div class="form-actions">
+            ${!problem && changed + result.settings.length + result.rejected === 0 && html`<p class="muted">The file wouldn't change any links.</p>`}
             ${changed > 0 && result.rejected > 0 && html`<p class="muted">Rows with errors are skipped.</p>`}
             <${Button} kind=${result?.deleted > 0 ? "danger" : "primary"} disabled=${!ready}
               onClick=${apply}>${options.replace ? "Replace links" : changed > 0 ? `Import ${plural(changed, "link")}` : "Import"}<//>
@@ -110,11 +117,11 @@ function Outcome({ result, problem, onRestart }) {
 export default function Import() {
   const [chosen, setChosen] = useState(null); // { file, key }; the key restarts the steps for each file
   const [outcome, setOutcome] = useState(null);
-  const options = useForm({ format: "auto", domain: "", relative: false, replace: false, answers: {} });
+  const options = useForm(defaultOptions);
   const restart = () => {
     setChosen(null);
     setOutcome(null);
-    options.set({ replace: false });
+    options.set(defaultOptions);
   };
   const chooseFile = (file) => {
     setChosen({ file, key: (chosen?.key ?? 0) + 1 });

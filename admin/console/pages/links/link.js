@@ -1,6 +1,6 @@
 import { shortURL } from "../../lib/address.js";
 import { get, linkKey, linkPath } from "../../lib/api.js";
-import { dateTime, linkName, sentence } from "../../lib/format.js";
+import { dateTime, linkName } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
 import { href, hrefWith, linkHref } from "../../lib/router.js";
@@ -13,6 +13,7 @@ import { ChangeList } from "../operations/change-list.js";
 import { LinkStats } from "../reports/link-stats.js";
 import { SalesTable } from "../sales/table.js";
 import { deleteLink, renameLink, restoreLink } from "./actions.js";
+import { describeMessage } from "./describe.js";
 import { LinkForm } from "./form.js";
 import { newLink } from "./form-values.js";
 import { Routing } from "./routing.js";
@@ -37,7 +38,7 @@ function MissingLink({ link, user, reload }) {
 }
 
 function BrokenNotice({ link, broken }) {
-  const reason = /^\d+$/.test(broken.reason) ? `status ${broken.reason}` : broken.reason;
+  const reason = /^\d+$/.test(broken.reason) ? `error ${broken.reason}` : broken.reason;
   const redirect = link.fallback ? `Visitors go to ${link.fallback} instead.` : "Visitors are still sent there.";
   const effect = broken.target === link.fallback ? "This is the fallback URL." : redirect;
   return html`<${Notice} tone="bad"><strong>Broken since ${dateTime(broken.since)}:</strong> ${broken.target} (${reason}). ${effect}<//>`;
@@ -64,7 +65,7 @@ function Summary({ link, user }) {
 
 function LinkDetails({ link, params, user, reload }) {
   const address = shortURL(link, user);
-  const noSales = html`<${Empty} title="No sales yet.">A sale appears here once a store or network reports it with a click ID of this link.<//>`;
+  const noSales = html`<${Empty} title="No sales yet.">A sale appears here when a store or network reports one that came from this link.<//>`;
   const tabs = [
     user.can.readReports && { name: "", label: "Statistics", content: html`<${LinkStats} link=${link} params=${params} user=${user} />` },
     user.can.readClicks && {
@@ -83,7 +84,7 @@ function LinkDetails({ link, params, user, reload }) {
   return html`
     <${Page} title=${displayName(link, user)} description=${link.note} back=${back} badge=${html`<${StatusBadges} link=${link} />`} actions=${actions}>
       ${link.broken?.map((broken) => html`<${BrokenNotice} link=${link} broken=${broken} />`)}
-      ${link.notices?.map((notice) => html`<${Notice} tone="warning">${sentence(notice)}<//>`)}
+      ${link.notices?.map((notice) => html`<${Notice} tone="warning">${describeMessage(notice)}<//>`)}
       ${address === "" && html`<${PublicAddressNotice} />`}
       <${Summary} link=${link} user=${user} />
       ${tabs.length > 1 && html`<${Tabs} label="Link" tabs=${tabs.map((tab) => ({ ...tab, href: hrefWith({ tab: tab.name }), current: tab === current }))} />`}

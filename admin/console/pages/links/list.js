@@ -48,7 +48,7 @@ async function loadRanking(filters, sort, period, signal) {
 }
 
 function LinkCell({ link, user }) {
-  const extras = [link.split.length > 0 && `split test of ${link.split.length}`, link.rules.length > 0 && plural(link.rules.length, "rule")].filter(Boolean);
+  const extras = [link.split.length > 0 && plural(link.split.length, "variant"), link.rules.length > 0 && plural(link.rules.length, "rule")].filter(Boolean);
   const target = link.split[0]?.target ?? link.target;
   return html`
     <div class="link-cell">
@@ -81,7 +81,7 @@ function listColumns(links, report, user) {
 function NoLinks({ filters, ranked, user }) {
   if (Object.values(filters).some(Boolean) || ranked) {
     const clear = html`<${Button} onClick=${() => setParams({ text: "", tag: "", domain: "", broken: "", sort: "" })}>Show all links<//>`;
-    const hint = filters.broken && "Destinations are checked only while “Check destinations” is on in the settings.";
+    const hint = filters.broken && "Destinations are checked only while “Check destinations” is on under Settings.";
     return html`<${Empty} title="No links match." action=${clear}>${hint}<//>`;
   }
   if (!user.can.writeLinks) return html`<${Empty} title="No links yet." />`;
@@ -131,7 +131,7 @@ export default function Links({ params, user }) {
       <${Card} flush>
         <${ListFilters} filters=${filters} search=${search} sort=${sort ?? pages.data?.sort ?? "newest"} orders=${orders}
           links=${links} user=${user} />
-        ${ranked && html`<${Notice}>This order shows only the top ${rankingSize} links with ${sort} in the period.<//>`}
+        ${ranked && html`<${Notice}>Only the ${rankingSize} links with the most ${sort} in this period are shown.<//>`}
         <${SelectionBar} selection=${selection} total=${total} user=${user} onChanged=${pages.reload} />
         <${Loaded} result=${pages}>${table}<//>
         <${Pager} pages=${pages} />

@@ -4,17 +4,17 @@
 export const macros = [
   ["click_id", "Attributes sales to the click"],
   ["slug", "The slug of this link"],
-  ["sub1", "The visitor's parameter sub1"],
-  ["sub2", "The visitor's parameter sub2"],
-  ["sub3", "The visitor's parameter sub3"],
+  ["sub1", "The value of sub1 on the short link"],
+  ["sub2", "The value of sub2 on the short link"],
+  ["sub3", "The value of sub3 on the short link"],
   ["country", "Country code, such as DE"],
-  ["device", "Such as mobile or desktop"],
+  ["device", "Device type, such as mobile or desktop"],
   ["os", "Operating system"],
   ["browser", "Browser"],
   ["language", "Preferred language"],
   ["referrer_host", "The referring site"],
   ["variant", "Variant of the split test"],
-  ["timestamp", "Time in Unix seconds"],
+  ["timestamp", "Time of the click, as a Unix timestamp"],
 ];
 
 // otherMacros matches the remaining names that package link expands.

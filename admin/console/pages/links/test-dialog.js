@@ -36,6 +36,9 @@ function exampleURL(link, user) {
 }
 
 function describeReason(link, { lookup, steps, result }) {
+  if (lookup.by === "partner page") return "This domain is used for the partner page, so links don't work on it.";
+  if (lookup.by === "reserved") return "Turnout reserves this address, so no link can use it.";
+  if (lookup.by === "default target") return "No link matches this address, so the default redirect applies.";
   if (lookup.slug && linkName(lookup) !== linkName(link)) return `Another link, ${linkName(lookup)}, handles this address.`;
   const [rule, variant] = [link.rules[result.rule], link.split.find(({ id }) => id === result.variant)];
   if (rule) return `Rule ${result.rule + 1}: ${describeVisitors(rule.when)}`;
@@ -46,7 +49,7 @@ function describeReason(link, { lookup, steps, result }) {
 function Outcome({ link, explanation }) {
   const { target, status } = explanation.result;
   const items = [
-    ["Goes to", target ? target.replaceAll("0".repeat(40), "{click_id}") : `Error page (${status})`],
+    ["Goes to", target ? target.replaceAll("0".repeat(40), "{click_id}") : status < 400 ? "A page that Turnout serves itself" : `Error page (${status})`],
     target && ["Redirect type", describeValue("status", status)],
     ["Reason", describeReason(link, explanation)],
   ];
@@ -71,7 +74,7 @@ export function TestDialog({ link, user, close }) {
           <${SelectField} name="ua" label="Device" options=${userAgents} />
           <${TextField} name="lang" label="Language" placeholder="en" />
           <${TextField} name="referrer" label="Referring site" placeholder="instagram.com" />
-          <${TimeField} label="Time" hint="Leave it empty for now." value=${at} onChange=${(time) => form.set({ at: time })} />
+          <${TimeField} label="Time" hint="Leave it empty for the current time." value=${at} onChange=${(time) => form.set({ at: time })} />
         </div>
       <//>
       <${Loaded} result=${result}>${(explanation) => html`<${Outcome} link=${link} explanation=${explanation} />`}<//>

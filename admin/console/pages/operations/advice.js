@@ -24,21 +24,23 @@ export const remedies = {
   TurnoutPartnerNotTold: { text: "Check the partner's postback URL. A postback is dropped after three days.", ...partner },
   TurnoutPartnerRefused: { text: "Fix the cause, and then resend the refused postbacks.", ...partner },
   TurnoutWebhookFailing: { text: "Check the webhook's URL, and send a test message.", ...settings("alerts") },
-  TurnoutGeoIPUpdateFailing: { text: "Check the provider's settings, and that the leader can reach it. The previous database stays in use.", ...settings("data") },
+  TurnoutGeoIPUpdateFailing: { text: "Check the provider's settings, and that Turnout can reach it. The previous database stays in use.", ...settings("data") },
   TurnoutBansFull: { text: "New bans replace the oldest. Shorten automatic bans, or block whole networks.", ...settings("fraud") },
-  TurnoutCertificateFailing: settings("domains"),
+  TurnoutCertificateFailing: { text: "Certificates, further down, shows what to do for each domain.", ...settings("domains") },
   TurnoutPrivateAddressBanned: bans,
-  TurnoutMostVisitsInvalid: bans,
+  TurnoutMostVisitsInvalid: {
+    text: "Live clicks shows why. If nearly all visits come from one address, it may be your load balancer: add it to the nodes' start option `--trusted-proxy`.",
+    needs: "readClicks", label: "Show invalid clicks", to: () => href("clicks", { verdict: "invalid" }),
+  },
+  TurnoutDeadLetters: { text: "Fix the cause in the receiving system, and then choose “Retry rejected” under Sinks." },
+  TurnoutCopyFailing: { text: "Click data, further down, shows which nodes hold the data. Check their disks and their sinks." },
+  TurnoutNoLeader: { text: "Nodes, further down, shows which ones are unhealthy and what to do. Links keep working, but can't be changed." },
   TurnoutSinkFault: { text: "Fix the error that is shown under Sinks. Retrying won't help." },
   TurnoutClicksHaveOneCopy: { text: "Click data, further down, shows whose data it is and why. The first copy of a long history takes a while." },
   TurnoutErasureOverdue: { ...settings("privacy"), needs: "admin" },
 };
 
-/** asksForTerms reports whether advice from the API is to accept the terms of the certificate authority. */
-export const asksForTerms = (text) => Boolean(text?.includes("accept_terms"));
-
 /** Advice shows advice from the API. Commands in backquotes become code. */
 export function Advice({ text }) {
-  if (asksForTerms(text)) return "Accept the certificate authority's terms under Settings, Domains.";
   return sentence(text).split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
 }

@@ -7,7 +7,7 @@ import { Button } from "../../ui/button.js";
 import { Badge, Card, Loaded } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { toast } from "../../ui/toast.js";
-import { Advice, asksForTerms } from "./advice.js";
+import { Advice } from "./advice.js";
 
 const states = { ordered: ["info", "Ordered"], failed: ["bad", "Failed"], valid: ["good", "Valid"], expired: ["bad", "Expired"], kept: ["", "Not renewed"] };
 
@@ -17,9 +17,10 @@ export function CertificateBadge({ certificate: { state, problem } }) {
   return html`<${Badge} tone=${tone}>${label}<//>`;
 }
 
-function describe({ problem, action, next_try: nextTry, renew_at: renewal, issuer }) {
+function describe({ problem, action, needs_terms: needsTerms, next_try: nextTry, renew_at: renewal, issuer }) {
   if (!problem) return [issuer && `Issued by ${issuer}.`, renewal && `Renews on ${day(renewal)}.`].filter(Boolean).join(" ");
-  return html`${sentence(problem)}<div class="hint"><${Advice} text=${action ?? ""} />${nextTry && ` Next try: ${dateTime(nextTry)}.`}</div>`;
+  const advice = needsTerms ? "Accept the certificate authority's terms under Settings, Domains." : action ?? "";
+  return html`${sentence(problem)}<div class="hint"><${Advice} text=${advice} />${nextTry && ` Next try: ${dateTime(nextTry)}.`}</div>`;
 }
 
 /** Certificates lists the automatic certificates. It shows nothing if there are none. */
@@ -31,7 +32,7 @@ export function Certificates({ user }) {
     toast(`Turnout is requesting a certificate for ${domain}.`);
     result.reload();
   };
-  const button = (certificate) => (asksForTerms(certificate.action)
+  const button = (certificate) => (certificate.needs_terms
     ? html`<${Button} href=${href("settings", { section: "domains" })}>Open settings<//>`
     : html`<${Button} onClick=${() => renew(certificate)}>${certificate.problem ? "Try now" : "Renew"}<//>`);
   const columns = [

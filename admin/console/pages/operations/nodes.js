@@ -40,15 +40,17 @@ function Health({ node }) {
 
 /** Nodes lists the cluster's members. result is that of useLoad for GET /v1/cluster. */
 export function Nodes({ result }) {
+  const isCluster = result.data?.nodes.length > 1;
+  const description = isCluster ? "All nodes redirect visitors. Changes go through the leader, which the voters elect." : undefined;
   const columns = [
     { title: "Node", class: "nowrap", cell: (node) => html`${node.id}<div class="hint">${node.address}</div>` },
-    { title: "Role", class: "nowrap", cell: (node) => (node.id === result.data.leader ? "Leader" : node.role === "voter" ? "Voter" : "Replica") },
+    isCluster && { title: "Role", class: "nowrap", cell: (node) => (node.id === result.data.leader ? "Leader" : node.role === "voter" ? "Voter" : "Replica") },
     { title: "Health", cell: (node) => html`<${Health} node=${node} />` },
     { title: "Version", class: "nowrap", cell: (node) => node.version },
-    { title: "Changes behind", class: "number", cell: (node) => count(node.lag) },
+    isCluster && { title: "Changes behind", class: "number", cell: (node) => count(node.lag) },
   ];
   return html`
-    <${Card} flush title="Nodes" description="All nodes redirect visitors. Changes go through the leader, which the voters elect.">
+    <${Card} flush title="Nodes" description=${description}>
       <${Loaded} result=${result}>${({ nodes }) => html`<${Table} label="Nodes" columns=${columns} rows=${nodes} rowKey=${(node) => node.id} />`}<//>
     <//>`;
 }

@@ -69,7 +69,7 @@ export default function Clicks({ params, user }) {
   const empty = html`<${Empty} title=${isFiltered ? "No recent clicks match." : "Waiting for clicks…"}>New clicks appear here as they happen.<//>`;
   return html`
     <${Page} title="Live clicks" badge=${html`<${Badge} tone=${tone}>${state}<//>`} actions=${actions}>
-      ${live.missingNodes && html`<${Notice} tone="warning">Clicks are missing from nodes that don't respond: ${live.missingNodes}.<//>`}
+      ${live.missingNodes && html`<${Notice} tone="warning">Some clicks are missing, because these nodes aren't responding: ${live.missingNodes}.<//>`}
       <${Card} flush>
         <div class="toolbar">
           <${SelectField} label="Show" hideLabel options=${verdicts} value=${verdict} onChange=${(value) => setParams({ verdict: value })} />
@@ -81,7 +81,7 @@ export default function Clicks({ params, user }) {
         </div>
       <//>
       <div class="notes">
-        ${isFiltered && !user.bound && html`<p class="note">Filters search the latest ${count(searchedRecords)} records, and all new ones.</p>`}
+        ${isFiltered && !user.bound && html`<p class="note">Filters apply to the latest ${count(searchedRecords)} visits and sales, and to all new ones.</p>`}
         <${CountryCredit} />
       </div>
     <//>`;

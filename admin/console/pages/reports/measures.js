@@ -7,7 +7,7 @@ import { Money } from "../../ui/values.js";
  * measures describes each measure by its name in the API. kind is "count", "ratio" or "money". An increase is good, unless the measure is neutral.
  */
 export const measures = {
-  clicks: { title: "Clicks", kind: "count", hint: "Without bots and invalid clicks" },
+  clicks: { title: "Clicks", kind: "count", hint: "Excludes bots and invalid clicks" },
   visitors: { title: "Visitors", kind: "count", hint: "An estimate; a person counts once a day" },
   conversions: { title: "Conversions", kind: "count", hint: "Sales and leads" },
   coupon_conversions: { title: "Coupon orders", kind: "count", hint: "Conversions that were credited to a partner's coupon" },

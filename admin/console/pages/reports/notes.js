@@ -25,7 +25,7 @@ export function CurrencyNote({ total }) {
   const address = href("settings", { section: "conversions", rates: currencies.join() });
   const rates = session.get().can.readSettings ? html`<a href=${address}>exchange rates</a>` : "exchange rates";
   if (total.converted_profit) return html`<p class="note">Amounts marked ≈ are totals of all currencies at your current ${rates}.</p>`;
-  return html`<p class="note">Profit is shown per currency. A total and the ROI need ${rates} for all of them.</p>`;
+  return html`<p class="note">Profit is shown per currency. To see a total and the ROI, set ${rates} for all currencies.</p>`;
 }
 
 /** CountryCredit shows the link that the license of the country database requires next to its data. */

@@ -99,7 +99,7 @@ function TableCard({ report, options, params, user }) {
         <div class="pager"><${Button} onClick=${() => setParams({ limit: rowLimits.more }, { replace: true })}>Show more rows<//></div>`}
     <//>
     <div class="notes">
-      ${isCut && html`<p class="note">Rows after the first ${count(options.limit)} are combined as “Other”. Exports have ${count(rowLimits.file)}.</p>`}
+      ${isCut && html`<p class="note">Rows after the first ${count(options.limit)} are combined as “Other”. An export has up to ${count(rowLimits.file)} rows.</p>`}
       ${columns.includes("visitors") && html`<p class="note">Visitors (~) are estimates.</p>`}
       ${report.by.includes("tag") && html`<p class="note">A link with several tags is in several rows, but counts once in the total.</p>`}
       <${CurrencyNote} total=${report.total} />

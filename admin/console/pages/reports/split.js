@@ -14,10 +14,10 @@ function verdictOf(split, link) {
   const leader = split.variants.find((variant) => variant.id === split.leader);
   if (!leader) return ["info", "No variant leads in sales per click yet."];
   const name = html`<strong>${variantName(leader, link)}</strong>`;
-  if (split.p_value === null) return ["warning", html`${name} leads, but that can't be tested, because clicks are missing or refunds exceed sales.`];
+  if (split.p_value === null) return ["warning", html`${name} leads, but the significance can't be calculated, because clicks are missing or refunds exceed sales.`];
   const p = split.p_value < 0.001 ? "p < 0.001" : `p = ${split.p_value.toFixed(3)}`;
   if (split.significant) return ["good", html`${name} sells best, and its advantage is statistically significant (${p}).`];
-  return ["info", html`${name} leads, but its advantage is not statistically significant (${p}). It may be chance.`];
+  return ["info", html`${name} leads, but its advantage is not statistically significant (${p}). It could be due to chance.`];
 }
 
 /** SplitVerdict states whether the leader of a split is significantly better than the other variants. With named, it starts with the link's name. */
