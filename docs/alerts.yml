@@ -17,20 +17,20 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} answers 503 because it can't record clicks"
-          action: "It runs with --on-log-failure refuse. Check its disk."
+          action: "It runs with the start option --on-log-failure refuse. Check its disk."
       - alert: TurnoutClicksUnsynced
         expr: max_over_time(turnout_clicklog_unsynced_age_seconds[1m]) > 1
         labels: {severity: warning}
         annotations:
           summary: "a power cut at {{ $labels.instance }} would lose the last {{ $value | humanizeDuration }} of clicks"
-          action: "Its disk is slow, hangs or is full. After 5 s, --on-log-failure decides what happens. If --click-sync is 1s or more, raise this rule's threshold."
+          action: "Its disk is slow, hangs or is full. After 5 s, the node's start option --on-log-failure decides what happens. If --click-sync is 1s or more, raise this rule's threshold."
       - alert: TurnoutRingFilling
         expr: turnout_clicklog_ring_used_bytes > 0.5 * turnout_clicklog_ring_bytes
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: "the shared memory of {{ $labels.instance }} is half full of clicks that the disk doesn't accept"
-          action: "Check the disk. When the memory is full, --on-log-failure decides what happens."
+          action: "Check the disk. When the memory is full, the node's start option --on-log-failure decides what happens."
       - alert: TurnoutLogWriteErrors
         expr: increase(turnout_clicklog_write_errors_total[10m]) > 0
         labels: {severity: warning}
@@ -48,7 +48,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} is deleting clicks that some sinks don't have yet"
-          action: "A sink is down, and --click-disk is full. Fix the sink, or raise --click-disk."
+          action: "A sink is down, and the disk space for clicks is used up. Fix the sink, or raise the node's start option --click-disk."
       - alert: TurnoutSinkDropped
         expr: increase(turnout_sink_dropped_total[10m]) > 0 or (turnout_sink_dropped_total unless turnout_sink_dropped_total offset 10m) > 0
         labels: {severity: critical}
@@ -94,7 +94,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} clicks are waiting for the sink {{ $labels.sink }} of {{ $labels.instance }}"
-          action: "docs/sinks.md shows how long --click-disk lasts."
+          action: "Clicks wait on disk, up to the size in the node's start option --click-disk. docs/sinks.md shows how long that lasts."
       - alert: TurnoutDeadLetters
         expr: turnout_sink_dead_letters > 0
         labels: {severity: warning}
@@ -226,7 +226,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: A node doesn't serve HTTPS"
-          action: "Start it with --listen-tls."
+          action: "Restart it with the start option --listen-tls."
       - alert: TurnoutPanics
         expr: increase(turnout_redirect_panics_total[1h]) > 0
         labels: {severity: warning}
@@ -244,7 +244,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: The country database can't be updated"
-          action: "Check the setting `geoip`, and that the leader can reach the provider. The previous database stays in use."
+          action: "Check the setting `geoip`, and that the provider can be reached. The previous database stays in use."
       - alert: TurnoutGeoIPCopyFailing
         expr: max by (job) (turnout_alerts{name="TurnoutGeoIPCopyFailing"}) > 0
         labels: {severity: warning}
@@ -256,14 +256,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: A proxy counts as one visitor"
-          action: "If it is your load balancer or CDN, name it with --trusted-proxy."
+          action: "If it is your load balancer or CDN, add it to the node's start option --trusted-proxy."
       - alert: TurnoutBansWait
         expr: turnout_bans_waiting > 0
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} found offenders but can't ban them"
-          action: "There is no leader, a node is too old to support bans, or there are more than 1,000 new offenders a second. The node's log says which."
+          action: "There are more than 1,000 new offenders a second, or a cluster has no leader or a node that is too old to support bans. The node's log says which."
       - alert: TurnoutBansFull
         expr: increase(turnout_bans_dropped_total[10m]) + increase(turnout_bans_evicted_total[10m]) > 0
         labels: {severity: warning}
@@ -275,21 +275,21 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: A private address is banned"
-          action: "If it is your load balancer, name it with --trusted-proxy, and lift the ban."
+          action: "If it is your load balancer, add it to the nodes' start option --trusted-proxy, and lift the ban."
       - alert: TurnoutMostVisitsInvalid
         expr: sum by (job) (rate(turnout_fraud_visits_total{verdict="invalid"}[5m])) > 0.5 * sum by (job) (rate(turnout_fraud_visits_total[5m])) > 0.5
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "more than half of the visits to {{ $labels.job }} are invalid"
-          action: "`turnout_fraud_signals_total` says why. If it's `banned` or `rate_ip`, a load balancer may be missing from --trusted-proxy: see `turnout status`."
+          action: "`turnout_fraud_signals_total` says why. If it's `banned` or `rate_ip`, a load balancer may be missing from the start option --trusted-proxy: see `turnout status`."
       - alert: TurnoutConversionsWait
         expr: turnout_conversions_waiting > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "conversions that {{ $labels.instance }} accepted aren't in the click log yet, and so in no sink"
-          action: "They are safe. Either there is no leader, or the node can't write to its click log: its log says which."
+          action: "They are safe. The node can't write to its click log or, in a cluster, reach a leader. Its log says which."
       - alert: TurnoutStoreFailing
         expr: turnout_store_failing > 0
         for: 1m
@@ -327,7 +327,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.job }}: A link's traffic has jumped"
-          action: "Check that its target copes. If you didn't expect the visitors, `turnout report` shows where they come from."
+          action: "Check that its destination copes. If you didn't expect the visitors, `turnout report` shows where they come from."
       - alert: TurnoutStoppedConverting
         expr: max by (job) (turnout_alerts{name="TurnoutStoppedConverting"}) > 0
         labels: {severity: warning}
@@ -339,7 +339,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the last good backup of {{ $labels.job }} is {{ $value | humanizeDuration }} old"
-          action: "The leader's log says why it can't write to --backup-to. Without --backup-to, there are no backups, and this alert never fires."
+          action: "The node's log (in a cluster, the leader's) says why it can't write to the place in its start option --backup-to. Without that option, there are no backups, and this alert never fires."
       - alert: TurnoutBackupIncomplete
         expr: max by (job) (turnout_backup_incomplete) > 0
         labels: {severity: warning}
@@ -351,7 +351,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "a scheduled backup failed on {{ $labels.instance }}"
-          action: "`turnout alerts` shows the cause. The leader retries within five minutes."
+          action: "`turnout alerts` shows the cause. The backup is retried within five minutes."
       - alert: TurnoutWebhookFailing
         expr: max by (job) (turnout_alerts{name="TurnoutWebhookFailing"}) > 0
         labels: {severity: warning}

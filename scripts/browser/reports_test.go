@@ -78,7 +78,7 @@ func TestReportsFilterSortAndExport(t *testing.T) {
 	p := openPage(t)
 	zone := p.useEveningZone()
 	p.signIn(n)
-	p.visit("reports", "A total and the ROI need exchange rates")
+	p.visit("reports", "To see a total and the ROI, set exchange rates")
 	p.waitFigure("profit", "100.00 EUR -40.00 USD")
 	p.waitFor(`document.querySelector(".plot").ariaValueMax === "6"`) // "Last 7 days" has seven dates.
 
