@@ -315,7 +315,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: An erasure is overdue"
-          action: "Start the nodes that it waits for, or remove them."
+          action: "Start the nodes that it waits for, or remove them. `turnout clicks erasures` shows the progress."
       - alert: TurnoutTargetsBroken
         expr: max by (job) (turnout_broken_targets) > 0
         labels: {severity: warning}

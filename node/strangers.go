@@ -82,7 +82,7 @@ func (n *Node) checkNotExpectedElsewhere() error {
 		return nil
 	}
 	return fmt.Errorf("this node has started an empty cluster of its own, but the nodes at %s expect a member of their cluster at its address. "+
-		"If it has lost its data, set --peers and the cluster secret on all nodes, and it rejoins by itself; "+
+		"If it has lost its data, set the start option --peers and the cluster secret on all nodes, and it rejoins by itself; "+
 		"or remove the old member, empty the data directory, and use a join token and another --node-id", strings.Join(hosts, ", "))
 }
 

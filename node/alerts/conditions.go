@@ -387,7 +387,7 @@ var Conditions = []Condition{
 	},
 	{
 		Name: "TurnoutErasureOverdue", Title: "An erasure is overdue", Severity: api.SeverityWarning,
-		Action:      "Start the nodes that it waits for, or remove them.",
+		Action:      "Start the nodes that it waits for, or remove them. `turnout clicks erasures` shows the progress.",
 		ClusterWide: true,
 	},
 

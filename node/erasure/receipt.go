@@ -144,7 +144,7 @@ func (s *Service) Warning() string {
 		}
 		waiting := slices.DeleteFunc(s.opts.Store.ErasureNodes(), o.Finished)
 		if len(waiting) > 0 {
-			return fmt.Sprintf("erasure %s is more than a day old, and is waiting for %s: see turnout clicks erasures %[1]s", o.ID, strings.Join(waiting, ", "))
+			return fmt.Sprintf("erasure %s is more than a day old, and is waiting for %s", o.ID, strings.Join(waiting, ", "))
 		}
 	}
 	return ""

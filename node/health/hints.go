@@ -12,7 +12,7 @@ import (
 )
 
 // RemovedNodeAdvice is the advice to the operator about a node that was removed from the cluster.
-const RemovedNodeAdvice = "Stop it and empty its data directory; with --peers it then rejoins by itself, and otherwise it needs another --node-id and a join token"
+const RemovedNodeAdvice = "Stop it and empty its data directory; with the start option --peers it then rejoins by itself, and otherwise it needs another --node-id and a join token"
 
 // hint returns advice for the operator about a member, or "" if there is none.
 func (w *Watcher) hint(m raftstore.Member, s *memberStatus) string {
@@ -31,7 +31,7 @@ func (w *Watcher) hint(m raftstore.Member, s *memberStatus) string {
 		if w.options.Declared {
 			return noLeader + "Start them again, and check that the start option --peers leads to them"
 		}
-		return noLeader + "If their addresses have changed, start each with --join and the new address of another"
+		return noLeader + "If their addresses have changed, restart each with the start option --join and the new address of another"
 	case m.Role != m.Wanted && m.Wanted == raftstore.Voter:
 		return "it becomes a voter once it has caught up"
 	}
@@ -84,7 +84,7 @@ func (w *Watcher) removalHint(m raftstore.Member) string {
 	self, _ := w.options.Store.Member(w.options.NodeID)
 	switch {
 	case w.options.Store.Status().Leader == "":
-		return "it can't be removed without a majority of the voters; if the addresses of several have changed, start each with --join and the new address of another; if the others are gone too, see turnout recover --help"
+		return "it can't be removed without a majority of the voters; if the addresses of several have changed, restart each with the start option --join and the new address of another; if the others are gone too, see turnout recover --help"
 	case self.Role == raftstore.Replica:
 		return "call DELETE " + path + " on a voter"
 	}

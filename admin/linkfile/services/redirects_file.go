@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/advice"
 	"turnout/raftstore/link"
 )
 
@@ -114,7 +115,7 @@ func (q *redirectList) addNetlifyRedirect(at *entry.Item, in *redirectLine) (err
 	case 200:
 		return errors.New("status 200 shows the page at the old address, but a link can only redirect")
 	case 404:
-		return errors.New("status 404 shows a page for missing paths; set the domain's default_target for that")
+		return advice.Newf("status 404 shows a page for missing paths; set the domain's ").InText("default_target for that").InSummary("default redirect in the settings for that")
 	}
 	for _, p := range in.params {
 		name, value, _ := strings.Cut(p, "=")

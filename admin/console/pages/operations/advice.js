@@ -37,7 +37,7 @@ export const remedies = {
   TurnoutNoLeader: { text: "Nodes, further down, shows which ones are unhealthy and what to do. Links keep working, but can't be changed." },
   TurnoutSinkFault: { text: "Fix the error that is shown under Sinks. Retrying won't help." },
   TurnoutClicksHaveOneCopy: { text: "Click data, further down, shows whose data it is and why. The first copy of a long history takes a while." },
-  TurnoutErasureOverdue: { ...settings("privacy"), needs: "admin" },
+  TurnoutErasureOverdue: { text: "Start the nodes that it waits for, or remove them.", ...settings("privacy"), needs: "admin" },
 };
 
 /** Advice shows advice from the API. Commands in backquotes become code. */
