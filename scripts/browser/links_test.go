@@ -164,7 +164,7 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	p.click("Select creator-51")
 	p.click("Disable")
 	p.waitText("2 links will be disabled")
-	p.click("Disable 2 links")
+	p.closeWhileSending("Disable 2 links") // The edit goes on, so its result must appear.
 	p.waitText("2 links disabled.")
 	if n.storedLink("creator-01").Enabled || n.storedLink("creator-51").Enabled {
 		t.Error("a selected link is still enabled")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 )
 
 // followLink opens a link as a buyer, and returns the click ID that it passes on.
@@ -77,6 +78,14 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	p.click("Add partner")
 	p.waitFor(`find.control("Percentage").ariaInvalid === "true"`)
 	p.checkAccessibility("partner-dialog")
+	for range 2 {
+		p.do(chromedp.KeyEvent(kb.Escape))
+		p.waitText("Discard unsaved changes?")
+		p.do(chromedp.KeyEvent(kb.Escape))
+		p.waitGone("Discard unsaved changes?")
+	}
+	p.click("Close")
+	p.click("Keep editing")
 	p.fill("Percentage", "12,5")
 	p.click("Add partner")
 	p.waitText("Earns 12.5% of each sale.", "/mia-berg", xssPayload)

@@ -9,7 +9,45 @@ function parse() {
 
 /** route holds the current page's name and its parameters, which are URLSearchParams. */
 export const route = createStore(parse());
-addEventListener("hashchange", () => route.set(parse()));
+
+// shown is the entry of the browser's history that route describes. Each entry has its position as its state, so that a refused move can be reversed.
+let shown;
+let checkLeaving;
+let asking = false;
+
+function show() {
+  shown = { hash: location.hash, position: history.state.position };
+  route.set(parse());
+}
+
+history.replaceState({ position: history.state?.position ?? 0 }, "");
+show();
+
+// The browser adds an entry without a state when it follows a link.
+addEventListener("popstate", () => {
+  if (!history.state) history.replaceState({ position: shown.position + 1 }, "");
+  if (location.hash === shown.hash) shown.position = history.state.position;
+});
+
+addEventListener("hashchange", async () => {
+  if (asking || location.hash === shown.hash) return;
+  const question = checkLeaving?.();
+  asking = true;
+  const leave = !question || (await question);
+  asking = false;
+  const steps = shown.position - history.state.position;
+  if (leave) show();
+  else if (steps !== 0) history.go(steps);
+  else history.replaceState(history.state, "", shown.hash || "#/");
+});
+
+/**
+ * guardLeaving calls check before a link or the browser's Back and Forward buttons open another address. To ask the user first, check returns a promise
+ * of whether to go on. Calls of navigate are not checked.
+ */
+export function guardLeaving(check) {
+  checkLeaving = check;
+}
 
 /** href returns the address of a page. */
 export const href = (name, params) => url(`#/${name}`, params);
@@ -19,8 +57,10 @@ export const linkHref = (link, params) => href("link", { slug: link.slug, ...lin
 
 /** navigate opens an address. With the option replace, it adds no entry to the browser's history. */
 export function navigate(address, { replace = false } = {}) {
-  history[replace ? "replaceState" : "pushState"](null, "", address);
-  route.set(parse());
+  const position = history.state?.position ?? shown.position;
+  if (replace) history.replaceState({ position }, "", address);
+  else history.pushState({ position: position + 1 }, "", address);
+  show();
 }
 
 /** hrefWith returns the current address with some parameters changed. An empty value removes a parameter. */

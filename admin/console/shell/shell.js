@@ -10,6 +10,7 @@ import { Empty, Page } from "../ui/page.js";
 import { Toasts } from "../ui/toast.js";
 import { ConnectionNotice, useHealthPolling } from "./health.js";
 import { Brand, Navigation } from "./navigation.js";
+import { useUnsavedGuard } from "./unsaved.js";
 import { InvitationNotice } from "./signin.js";
 
 async function importPage(page) {
@@ -49,6 +50,7 @@ export function Shell({ user }) {
   const name = Object.hasOwn(formerNames, requested) ? formerNames[requested] : requested;
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef();
+  const discards = useUnsavedGuard();
   useHealthPolling(user);
 
   useLayoutEffect(() => {
@@ -80,7 +82,7 @@ export function Shell({ user }) {
       <${Main} element=${main}>
         <${ConnectionNotice} />
         <${InvitationNotice} />
-        <${Content} name=${name} params=${params} user=${user} />
+        <${Content} key=${discards} name=${name} params=${params} user=${user} />
         <${Dialogs} />
         <${Toasts} />
       <//>

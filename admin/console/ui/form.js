@@ -6,6 +6,12 @@ import { toast } from "./toast.js";
 
 const FormContext = createContext(null);
 
+/** SubmissionContext provides a function that a Form calls with the promise of each submission. */
+export const SubmissionContext = createContext(null);
+
+/** hasUnsavedEdits reports whether an element contains a guarded Form whose edits have not been submitted. */
+export const hasUnsavedEdits = (element) => Boolean(element.querySelector("form[data-unsaved=true][aria-busy=false]"));
+
 /** A FieldError is thrown by onSubmit to reject the value of a field before anything is sent. */
 export class FieldError extends Error {
   constructor(field, message) {
@@ -14,10 +20,11 @@ export class FieldError extends Error {
   }
 }
 
-/** useForm returns the state of a form: { values, set }. set merges its argument into the values. */
+/** useForm returns the state of a form: { values, set, dirty }. set merges its argument into the values, and dirty is true while they differ from initial. */
 export function useForm(initial) {
   const [values, setValues] = useState(initial);
-  return { values, set: (changes) => setValues((old) => ({ ...old, ...changes })) };
+  const first = useRef(values).current;
+  return { values, set: (changes) => setValues((old) => ({ ...old, ...changes })), dirty: JSON.stringify(values) !== JSON.stringify(first) };
 }
 
 // fieldMessage rewords a message such as "ttl: want 1s to 90d" for display below the field that it names.
@@ -30,12 +37,14 @@ function fieldMessage(name, message) {
 
 /**
  * Form calls onSubmit with the values, and shows its error. If the error's field is the name of a field, or a path inside that field,
- * the error appears there. submit is the label of the submit button, and submitKind its kind; actions are further buttons.
+ * the error appears there. submit is the label of the submit button, and submitKind its kind; actions are further buttons. With guarded, the
+ * user is asked before leaving the page or closing the dialog discards edits.
  */
-export function Form({ form, onSubmit, submit, submitKind = "primary", disabled, onCancel, actions, children }) {
+export function Form({ form, onSubmit, submit, submitKind = "primary", disabled, onCancel, actions, guarded, children }) {
   const [error, setError] = useState(null);
   const [busy, setBusy] = useState(false);
   const element = useRef();
+  const onSubmission = useContext(SubmissionContext);
 
   const findControl = (field = "") =>
     [...element.current.elements].findLast(({ name }) => name && (field === name || field.startsWith(`${name}.`) || field.startsWith(`${name}[`)));
@@ -45,7 +54,9 @@ export function Form({ form, onSubmit, submit, submitKind = "primary", disabled,
     setBusy(true);
     setError(null);
     try {
-      await onSubmit(form?.values);
+      const submission = onSubmit(form?.values);
+      onSubmission?.(submission);
+      await submission;
     } catch (thrown) {
       if (thrown.status === undefined && !(thrown instanceof FieldError)) throw thrown;
       if (!element.current) {
@@ -70,7 +81,7 @@ export function Form({ form, onSubmit, submit, submitKind = "primary", disabled,
   const reveal = (event) => event.target.closest("details")?.setAttribute("open", "");
 
   return html`
-    <form ref=${element} class="stack" aria-busy=${busy} onSubmit=${handleSubmit} onInvalidCapture=${reveal}>
+    <form ref=${element} class="stack" aria-busy=${busy} data-unsaved=${guarded && form.dirty} onSubmit=${handleSubmit} onInvalidCapture=${reveal}>
       <${FormContext.Provider} value=${{ ...form, error }}>${children}<//>
       ${error && !error.name && html`<${Notice} tone="bad">${error.message}<//>`}
       ${submit && html`

@@ -95,7 +95,7 @@ export function LinkForm({ link, isNew, user }) {
     <div class="link-form">
       <${Page} title=${isNew ? "New link" : "Edit link"} back=${back}>
         <${Card}>
-          <${Form} form=${form} submit=${isNew ? "Create link" : "Save"} onSubmit=${save} onCancel=${() => navigate(back.href)}>
+          <${Form} form=${form} guarded submit=${isNew ? "Create link" : "Save"} onSubmit=${save} onCancel=${() => navigate(back.href)}>
             <${DestinationField} values=${values} autofocus=${isNew} onChange=${setTarget} />
             <${AttributionNotice} form=${form} />
             ${isNew && html`<${KeyFields} form=${form} user=${user} onSlugChange=${setSlug} />`}

@@ -125,7 +125,7 @@ function PartnerDialog({ partner, close }) {
   const tagsHint = partner ? "Clicks on links with any of these tags count for the partner." : "By default, links that are tagged with the partner's name.";
   return html`
     <${Dialog} title=${partner ? `Edit ${partner.name}` : "Add partner"} onClose=${close}>
-      <${Form} form=${form} submit=${partner ? "Save" : "Add partner"} onSubmit=${save} onCancel=${close}>
+      <${Form} form=${form} guarded submit=${partner ? "Save" : "Add partner"} onSubmit=${save} onCancel=${close}>
         ${!partner && html`
           <${TextField} name="name" label="Name" hint="It becomes part of the partner's link, and can't be changed." maxlength="64" required autofocus />
           <${TextField} name="target" label="Destination URL" hint="Creates a link that tracks sales. Leave it empty if the partner only uses coupons."

@@ -64,7 +64,7 @@ function PostbackDialog({ partner, close }) {
   };
   return html`
     <${Dialog} title="Outgoing postbacks" wide onClose=${close}>
-      <${Form} form=${form} submit="Save" onSubmit=${save} onCancel=${close}>
+      <${Form} form=${form} guarded submit="Save" onSubmit=${save} onCancel=${close}>
         <${TextField} name="url" label="Postback URL" hint="${macroHint} Leave it empty to turn postbacks off." inputmode="url" autofocus
           placeholder="https://partner.example/postback?cid={sub1}&sum={payout}" />
         <${SelectField} name="format" label="Request" options=${Object.entries(formats)} />

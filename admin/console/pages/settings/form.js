@@ -73,7 +73,7 @@ export function useEditor(fields, stored) {
 /** SettingsForm is a Form for the result of useEditor. With readOnly, its controls are disabled. */
 export function SettingsForm({ editor, readOnly, children, ...form }) {
   return html`
-    <${Form} form=${editor} ...${form}>
+    <${Form} form=${editor} guarded ...${form}>
       <${EditorContext.Provider} value=${editor}><fieldset class="stack" disabled=${readOnly}>${children}</fieldset><//>
     <//>`;
 }
