@@ -24,8 +24,14 @@ import (
 
 func partnersCommand() *cobra.Command {
 	path := func([]string) string { return "/v1/partners" }
-	cmd := tableCommand("partners", "List the partners that are notified of conversions, and their status", noArgs, path, printPartners)
-	cmd.Long = `List the partners that are notified of conversions, and their status.
+	cmd := tableCommand("partners", "Manage partners: their links, coupons, commissions and postbacks", noArgs, path, printPartners)
+	cmd.Long = `Manage partners: their links, coupons, commissions and postbacks.
+
+A partner, such as an influencer or an affiliate, is credited with the sales from its links and coupons, and can earn a
+commission on them. turnout import partners adds many at once, and turnout statements shows what you owe them.
+
+Without a subcommand, this lists all partners with the status of their postbacks. Only a partner with a URL gets postbacks,
+which notify its own system of each conversion:
 
 - A 400, 409 or 422 means that the partner has refused a postback. A 410 also stops all calls, until you change the partner
   or resend. After any other response except 2xx, or none within 20 s, Turnout retries for three days, at least every 15
@@ -53,7 +59,7 @@ func printPartners(w io.Writer, v *api.PartnerList) error {
 }
 
 func partnersGetCommand() *cobra.Command {
-	return getCommand("get NAME", "Show a partner's URL, and which conversions it is notified of", "the name of a partner", partnerPath)
+	return getCommand("get NAME", "Show a partner's links, coupons, commission and postbacks", "the name of a partner", partnerPath)
 }
 
 func partnersSetCommand() *cobra.Command {
