@@ -64,5 +64,5 @@ func TestBans(t *testing.T) {
 		return nil
 	})
 	p.fill("Search bans", "")
-	p.waitText("The address followed a hidden trap link")
+	p.waitText("The IP address opened a honeypot link")
 }
