@@ -7,6 +7,7 @@ import { Shell } from "./shell/shell.js";
 import { SignIn } from "./shell/signin.js";
 import { closeDialogs } from "./ui/dialog.js";
 import { Loaded } from "./ui/page.js";
+import { closeToast } from "./ui/toast.js";
 
 // PartnerPage loads the partners' own page, which other users don't need.
 function PartnerPage({ user }) {
@@ -18,7 +19,9 @@ function App() {
   const user = session.use();
   const result = useLoad(loadSession, [unauthorizedAt.use()]);
   useLayoutEffect(() => {
-    if (!user) closeDialogs();
+    if (user) return;
+    closeDialogs();
+    closeToast();
   }, [user]);
   if (user?.partner) return html`<${PartnerPage} user=${user} />`;
   if (user) return html`<${Shell} user=${user} />`;

@@ -83,6 +83,17 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	checkNumbers()
 	p.visit("links?text=creator-51&sort=name", "1 link")
 	checkNumbers()
+	p.fill("Search links", "https://go.example.com/creator-0")
+	p.waitLinkRows(10)
+
+	// All creators come first and have this slug in their destination.
+	n.call("PUT", "/v1/links/old", `{"target":"https://shop.example/"}`)
+	p.visit("sales")
+	p.click("Filter by link")
+	p.chooseMatch("Search links", "old")
+	p.waitFor(`location.hash.includes("slug=old")`)
+	n.call("DELETE", "/v1/links/old", "")
+
 	p.visit("links", "54 links")
 	p.click("Domain")
 	p.click("shop.example")
@@ -98,6 +109,11 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	p.fill("Search links", "hat")
 	p.click("Export")
 	p.fill("Format", "CSV")
+	p.run(`const send = fetch;
+		const broken = () => new Response(new ReadableStream({ pull: (stream) => stream.error(new TypeError("network error")) }));
+		globalThis.fetch = async (address, options) => (address.includes("/v1/export") && (globalThis.fetch = send) ? broken() : send(address, options))`)
+	p.click("Download")
+	p.waitFor(`document.querySelector("dialog .notice.bad")?.innerText.includes("isn't responding")`)
 	p.click("Download")
 	if file := p.download(); file.Name != "links.csv" || bytes.Count(file.Content, []byte("\n")) != 2 || !bytes.Contains(file.Content, []byte("/hats")) {
 		t.Errorf("%s should have only hats:\n%s", file.Name, file.Content)
@@ -184,6 +200,15 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	p.click("Delete 1 link")
 	p.waitText("1 link deleted.")
 	n.wantLinks("tag=creators", 51)
+
+	// The next user must not be offered to undo this.
+	p.click("Sign out")
+	p.fill("Access token", n.createToken(`{"scopes":["links:read"]}`))
+	p.click("Sign in")
+	p.waitText("Viewer")
+	if got := p.run(`return document.querySelector(".toast")?.innerText ?? ""`); got != "" {
+		t.Errorf("the next user sees %q", got)
+	}
 }
 
 // confirmUndo confirms the dialog that previews an undo.

@@ -236,13 +236,19 @@ func (p *page) click(name string, within ...string) {
 	p.retry("click", append([]string{name}, within...)...)
 }
 
-// closeWhileSending clicks the button that submits a dialog, and closes the dialog before the request
-// reaches the node.
-func (p *page) closeWhileSending(button string) {
+// holdRequests delays the page's further requests until a script calls releaseRequests().
+func (p *page) holdRequests() {
 	p.t.Helper()
 	p.run(`const send = fetch;
 		const released = new Promise((resolve) => { globalThis.releaseRequests = resolve; });
 		globalThis.fetch = (...args) => released.then(() => send(...args))`)
+}
+
+// closeWhileSending clicks the button that submits a dialog, and closes the dialog before the request
+// reaches the node.
+func (p *page) closeWhileSending(button string) {
+	p.t.Helper()
+	p.holdRequests()
 	p.click(button)
 	p.click("Close")
 	p.waitFor(`!document.querySelector("dialog")`)

@@ -132,8 +132,17 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	p.click("Save")
 	p.waitText("Earns 5.00 EUR for each sale, payable after 30 days. Subscription renewals earn no commission.")
 
+	// The figures of one period must not appear under the name of another.
+	p.visit("partners")
+	p.wantColumn("Partners", "Sales", "1")
+	p.holdRequests()
+	p.fill("Period", "Last month")
+	p.waitFor(`!document.querySelector("table[aria-label=Partners]").innerText.includes("80.00")`)
+	p.run(`releaseRequests()`)
+	p.wantColumn("Partners", "Sales", "0")
+
 	// A payment is refused if the amount has changed since it was shown.
-	p.visit("statement?partner=mia-berg", xssPayload)
+	p.visit("statement?partner=mia-berg", xssPayload, "a month in UTC")
 	p.click("Mark as paid")
 	n.call("PATCH", "/v1/conversions/"+p.run(`return new URLSearchParams(document.querySelector("main td a").hash.split("?")[1]).get("click_id")`), `{"payout":"40"}`)
 	p.click("Mark as paid")

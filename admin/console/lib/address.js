@@ -23,3 +23,15 @@ function originOf(domain, publicAddress) {
   if (!publicAddress) return "";
   return publicHost.endsWith(domain.slice(1)) ? publicAddress : null;
 }
+
+/** searchTextOf returns what to search links for. A short URL at the public address stands for its slug, since links don't store that address. */
+export function searchTextOf(typed, user) {
+  const text = typed.trim();
+  const [, host, slug] = text.match(/^(?:https?:\/\/)?([^/]+)\/([^?#]+)/i) ?? [];
+  if (!slug || !user.public_url || host.toLowerCase() !== new URL(user.public_url).host) return text;
+  try {
+    return decodeURIComponent(slug);
+  } catch {
+    return slug; // It has a lone percent sign.
+  }
+}

@@ -89,14 +89,22 @@ export async function request(method, path, { query, body, headers: extra, signa
   throw error;
 }
 
-const decode = (response) => (response.status === 204 ? null : response.json());
+// receive sends a request and returns what read makes of the response. It also throws a Problem if the body breaks off.
+async function receive(method, path, options, read = (response) => (response.status === 204 ? null : response.json())) {
+  const response = await request(method, path, options);
+  try {
+    return await read(response);
+  } catch (error) {
+    throw error.name === "AbortError" ? error : lostConnection(method);
+  }
+}
 
 // These functions return the decoded response. Their options are those of request.
-export const get = (path, query, options) => request("GET", path, { query, ...options }).then(decode);
-export const post = (path, body, options) => request("POST", path, { body, ...options }).then(decode);
-export const put = (path, body, options) => request("PUT", path, { body, ...options }).then(decode);
-export const patch = (path, body, options) => request("PATCH", path, { body, ...options }).then(decode);
-export const del = (path, options) => request("DELETE", path, options).then(decode);
+export const get = (path, query, options) => receive("GET", path, { query, ...options });
+export const post = (path, body, options) => receive("POST", path, { body, ...options });
+export const put = (path, body, options) => receive("PUT", path, { body, ...options });
+export const patch = (path, body, options) => receive("PATCH", path, { body, ...options });
+export const del = (path, options) => receive("DELETE", path, options);
 
 /** saveFile lets the browser save a Blob under the given name. */
 export function saveFile(name, blob) {
@@ -105,8 +113,12 @@ export function saveFile(name, blob) {
   setTimeout(() => URL.revokeObjectURL(anchor.href), 60_000);
 }
 
-/** download saves the response to a GET request as a file. Unlike a plain link, it throws a Problem if the request fails. */
+/**
+ * download saves the response to a GET request as a file, and returns its headers. Without a name, it uses the one that the API suggests. Unlike a plain
+ * link, it throws a Problem if the request fails.
+ */
 export async function download(name, path, query) {
-  const response = await request("GET", path, { query });
-  saveFile(name, await response.blob());
+  const { headers, blob } = await receive("GET", path, { query }, async (response) => ({ headers: response.headers, blob: await response.blob() }));
+  saveFile(name || headers.get("Content-Disposition")?.match(/filename="(.+)"/)?.[1] || `export.${query.format}`, blob);
+  return headers;
 }

@@ -6,6 +6,7 @@ import { html, render, useLayoutEffect } from "../lib/preact.js";
 import { invitationError, loadSession, session } from "../lib/session.js";
 import { closeDialogs } from "../ui/dialog.js";
 import { Loaded, Notice } from "../ui/page.js";
+import { closeToast } from "../ui/toast.js";
 import { Portal } from "./portal.js";
 
 function SignedOut() {
@@ -24,7 +25,9 @@ function App() {
   const user = session.use();
   const result = useLoad(loadSession, [unauthorizedAt.use()]);
   useLayoutEffect(() => {
-    if (!user) closeDialogs();
+    if (user) return;
+    closeDialogs();
+    closeToast();
   }, [user]);
   if (user) return html`<${Portal} user=${user} />`;
   if (user === null) return html`<${SignedOut} />`;

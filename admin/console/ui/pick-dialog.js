@@ -1,5 +1,5 @@
 // This dialog picks a partner, link, tag or store, for example as a filter.
-import { get } from "../lib/api.js";
+import { get, linkPath } from "../lib/api.js";
 import { linkName, plural } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
 import { html, useState } from "../lib/preact.js";
@@ -7,6 +7,14 @@ import { useSettled } from "../lib/typing.js";
 import { Dialog, openDialog } from "./dialog.js";
 import { Loaded } from "./page.js";
 import { Picker } from "./picker.js";
+
+/** searchLinks returns the first links that contain a text. Matches in destinations, tags and notes can't crowd out the slugs that start with it. */
+export async function searchLinks(text, signal) {
+  // Without sort, the API would search only as many links as one page may read.
+  const load = (query) => get("/v1/links", { ...query, sort: "name", limit: 50 }, { signal });
+  const pages = await Promise.all([text && load({ prefix: text }), load({ text })].filter(Boolean));
+  return [...new Map(pages.flatMap((page) => page.links).map((link) => [linkPath(link), link])).values()];
+}
 
 // Each list loads its choices as { label, detail, params }. A list that is too long to load at once is searched by the API.
 const lists = {
@@ -21,8 +29,7 @@ const lists = {
   link: {
     searches: true,
     async load(text, signal) {
-      // Without sort, the API would search only as many links as one page may read.
-      const { links } = await get("/v1/links", { text, sort: "name", limit: 50 }, { signal });
+      const links = await searchLinks(text, signal);
       return links.map((link) => ({ label: linkName(link), params: { slug: link.slug, domain: link.domain ?? "*" }, regex: link.match === "regex" }));
     },
   },

@@ -16,6 +16,9 @@ export function toast(message, { action, tone = "" } = {}) {
   if (!action && tone !== "bad") timer = setTimeout(() => current.set(null), 6000);
 }
 
+/** closeToast removes the current toast. */
+export const closeToast = () => current.set(null);
+
 /** toastError shows why a request failed. It throws any other error again. */
 export function toastError(error) {
   if (error.status === undefined) throw error;
@@ -25,9 +28,8 @@ export function toastError(error) {
 /** Toasts displays the current toast. A page has one of these. */
 export function Toasts() {
   const shown = current.use();
-  const close = () => current.set(null);
   const act = async () => {
-    close();
+    closeToast();
     try {
       await shown.action.run();
     } catch (error) {
@@ -40,7 +42,7 @@ export function Toasts() {
         <div class="toast ${shown.tone}">
           <span>${shown.message}</span>
           ${shown.action && html`<button type="button" onClick=${act}>${shown.action.label}</button>`}
-          <button type="button" class="quiet" aria-label="Dismiss" onClick=${close}><${Icon} name="close" /></button>
+          <button type="button" class="quiet" aria-label="Dismiss" onClick=${closeToast}><${Icon} name="close" /></button>
         </div>`}
     </div>`;
 }

@@ -1,4 +1,4 @@
-import { shortURL } from "../../lib/address.js";
+import { searchTextOf, shortURL } from "../../lib/address.js";
 import { get, linkPath } from "../../lib/api.js";
 import { count, linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
@@ -91,7 +91,8 @@ function NoLinks({ filters, ranked, user }) {
 
 /** Links lists the links with their numbers. With the parameter at, it lists them as they were at that time. */
 export default function Links({ params, user }) {
-  const filters = { text: params.get("text")?.trim() ?? "", tag: params.get("tag") ?? "", domain: params.get("domain") ?? "", broken: params.has("broken") };
+  const text = searchTextOf(params.get("text") ?? "", user);
+  const filters = { text, tag: params.get("tag") ?? "", domain: params.get("domain") ?? "", broken: params.has("broken") };
   const at = params.get("at");
   const orders = [...linkOrders, ...(user.can.readReports ? rankings : [])];
   const [sort] = orders.find(([order]) => order === params.get("sort")) ?? [];
@@ -112,7 +113,7 @@ export default function Links({ params, user }) {
   const selection = useSelection(links, filters, ranked);
   const search = useSearchText(params);
 
-  const exportLinks = () => openDialog((close) => html`<${ExportDialog} filters=${{ ...filters, text: search.value.trim(), at }} close=${close} />`);
+  const exportLinks = () => openDialog((close) => html`<${ExportDialog} filters=${{ ...filters, text: searchTextOf(search.value, user), at }} close=${close} />`);
   const actions = html`
     ${user.can.readReports && html`<${PeriodPicker} period=${period} />`}
     <${Button} icon="download" onClick=${exportLinks}>Export<//>

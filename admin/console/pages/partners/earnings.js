@@ -95,5 +95,7 @@ export function Lines({ pages, hrefOf }) {
     { title: "Status", class: "nowrap", cell: (line) => html`<${LineStatus} line=${line} />` },
   ];
   const empty = html`<${Empty} title="No sales for this month." />`;
-  return html`<${Card} flush><${Table} label="Sales and refunds" columns=${columns} rows=${pages.data.lines} empty=${empty} /><${Pager} pages=${pages} /><//>`;
+  return html`
+    <${Card} flush><${Table} label="Sales and refunds" columns=${columns} rows=${pages.data.lines} empty=${empty} /><${Pager} pages=${pages} /><//>
+    <p class="note">A statement covers a month in UTC. Dates and times are shown in your time zone.</p>`;
 }

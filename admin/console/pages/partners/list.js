@@ -78,7 +78,7 @@ export default function Partners({ params }) {
                 onChange=${(q) => setParams({ q }, { replace: true })} />
               <${PeriodPicker} period=${period} />
             </div>
-            <${PartnerTable} partners=${partners} report=${report.data} params=${params} />`}
+            <${PartnerTable} partners=${partners} report=${report.loading ? undefined : report.data} params=${params} />`}
         <//>`}
       <//>
     <//>`;

@@ -11,6 +11,7 @@ import { Chip } from "../../ui/chip.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
 import { Form, TextField, useForm } from "../../ui/form.js";
 import { Loaded } from "../../ui/page.js";
+import { searchLinks } from "../../ui/pick-dialog.js";
 import { Picker } from "../../ui/picker.js";
 import { toastError } from "../../ui/toast.js";
 import { dimensions, isSelectable, isTime, possibleSlugs, valueLabel } from "./dimensions.js";
@@ -47,8 +48,7 @@ function ValuePicker({ name, filters, period, user, close }) {
   const hasMore = rows.some((row) => row[name] === "other");
   const searchesLinks = name === "link" && hasMore && user.can.readLinks && text !== "";
   const linkText = useSettled(searchesLinks ? text : "");
-  const findLinks = async (signal) => (await get("/v1/links", { text: linkText, sort: "name", limit: 20 }, { signal })).links;
-  const found = useLoad((signal) => (linkText ? findLinks(signal) : []), [linkText]);
+  const found = useLoad((signal) => (linkText ? searchLinks(linkText, signal) : []), [linkText]);
 
   const options = new Map();
   const addOption = (value, label, detail) => !options.has(value) && isSelectable(name, value) && options.set(value, [value, label, detail]);

@@ -1,4 +1,4 @@
-import { get, request, saveFile } from "../../lib/api.js";
+import { download, get } from "../../lib/api.js";
 import { count, dateTime } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
@@ -42,10 +42,8 @@ function readReport(params) {
 }
 
 async function exportReport(query, format) {
-  const response = await request("GET", "/v1/reports", { query: { ...query, format, limit: rowLimits.file } });
-  const [, name = `report.${format}`] = response.headers.get("Content-Disposition")?.match(/filename="(.+)"/) ?? [];
-  saveFile(name, await response.blob());
-  if (response.headers.has("Turnout-Warning")) toast("The exported numbers are incomplete.", { tone: "bad" });
+  const headers = await download("", "/v1/reports", { ...query, format, limit: rowLimits.file });
+  if (headers.has("Turnout-Warning")) toast("The exported numbers are incomplete.", { tone: "bad" });
 }
 
 function Grouping({ by: [first, second] }) {
