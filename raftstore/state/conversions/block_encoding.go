@@ -236,10 +236,7 @@ func newBlock() *block {
 	return b
 }
 
-// posting returns the kind and amount of a row.
-func (b *block) posting(row int) posting {
-	return posting{kind: b.kinds[b.kind.rows[row]], units: b.units[row]}
-}
+func (b *block) kindOf(row int) *postingKind { return &b.kinds[b.kind.rows[row]] }
 
 type column struct {
 	values [][]byte

@@ -101,6 +101,14 @@ type postingSum struct {
 	groups     rowGroups
 	totals     []*Totals   // the selector's results
 	selections []selection // by group number
+	cellOf     rowGroups   // groups, divided further by kind
+	cells      []cell
+}
+
+// A cell sums the rows of a block that have the same group and kind.
+type cell struct {
+	tally
+	row int // one of the rows
 }
 
 // A selection is the range of postingSum.totals that the selector returned for a group.
@@ -136,20 +144,38 @@ func (s *postingSum) addBlock() {
 		}
 	}
 	s.totals, s.selections = s.totals[:0], zeroed(s.selections, s.groups.count)
-	for row, g := range s.groups.ofRow {
-		p, selected := s.block.posting(row), &s.selections[g]
-		if !p.kind.inReports() {
-			continue
+	// Adding up the rows of each group and kind first is much faster than adding each row to the totals.
+	s.cellOf.ofRow, s.cellOf.count = append(s.cellOf.ofRow[:0], s.groups.ofRow...), s.groups.count
+	if s.block.kind.varies {
+		s.cellOf.split(s.block.kind)
+	}
+	s.cells = zeroed(s.cells, s.cellOf.count)
+	for row, number := range s.cellOf.ofRow {
+		c := &s.cells[number]
+		c.row, c.count = row, c.count+1
+		if c.units += int64(s.block.units[row]); c.units >= maxTallyUnits {
+			s.flush(c)
 		}
+	}
+	for i := range s.cells {
+		s.flush(&s.cells[i])
+	}
+}
+
+// flush moves the sum in c to the totals of its group.
+func (s *postingSum) flush(c *cell) {
+	if c.count > 0 && s.block.kindOf(c.row).inReports() {
+		selected := &s.selections[s.groups.ofRow[c.row]]
 		if !selected.known {
 			start := len(s.totals)
-			s.totals = s.selector(s.totals, s.groupOf(row))
+			s.totals = s.selector(s.totals, s.groupOf(c.row))
 			*selected = selection{start, len(s.totals), true}
 		}
 		for _, t := range s.totals[selected.start:selected.end] {
-			t.add(&p)
+			t.add(s.block.kindOf(c.row), c.tally)
 		}
 	}
+	c.tally = tally{}
 }
 
 // mergeSlots computes s.steps, and gives the consecutive quarter hours of a step the same index.

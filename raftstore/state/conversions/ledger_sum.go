@@ -43,7 +43,7 @@ func (s *Conversions) sumEntries(ctx context.Context, f Filter, totals *Totals) 
 		}
 		postings = current.appendPostings(postings[:0], 0, false, 0)
 		for i := range postings {
-			totals.add(&postings[i])
+			totals.add(&postings[i].kind, tally{1, int64(postings[i].units)})
 		}
 		return true, nil
 	})
@@ -56,10 +56,12 @@ func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) e
 	b := newBlock()
 	filter := newRowFilter(b, newSearch(f))
 	return s.eachBlock(ctx, span{firstPosition(f.Since), newPosition(math.MaxInt64, lastZone)}, b, func() {
+		for i := range b.kinds {
+			b.kinds[i].measure &^= measureCarried // These totals have no carryovers.
+		}
 		for _, row := range filter.matchingRows() {
-			if p := b.posting(row); f.Status == 0 || p.kind.status == f.Status {
-				p.kind.measure &^= measureCarried
-				totals.add(&p)
+			if kind := b.kindOf(row); f.Status == 0 || kind.status == f.Status {
+				totals.add(kind, tally{1, int64(b.units[row])})
 			}
 		}
 	})

@@ -15,24 +15,32 @@ type Totals struct {
 	commission       sums
 }
 
-// add adds a posting that isn't carried, or one for which [postingKind.inReports] is true.
-func (t *Totals) add(p *posting) {
-	k, sign := &p.kind, int64(1)
+// A tally is a sum of postings of one kind.
+type tally struct {
+	count, units int64
+}
+
+// maxTallyUnits is the sum at which a tally must take no more postings. A posting has less than 2^60 units, so a
+// tally stays below 2^62.
+const maxTallyUnits = 1 << 61
+
+// add adds postings of kind k. They must not be carried, unless [postingKind.inReports] is true.
+func (t *Totals) add(k *postingKind, p tally) {
 	if k.subtract {
-		sign = -1
+		p = tally{-p.count, -p.units}
 	}
 	if k.measure == measureCommission {
-		t.commission.add(p, sign)
+		t.commission.add(k, p)
 		return
 	}
 	if k.status == Lead {
-		t.pending.add(p, sign)
+		t.pending.add(k, p)
 	}
 	if k.measure == measureCarried {
 		return
 	}
-	if t.counts[k.status] += sign; k.status != Rejected {
-		t.revenue.add(p, sign)
+	if t.counts[k.status] += p.count; k.status != Rejected {
+		t.revenue.add(k, p)
 	}
 }
 
@@ -87,11 +95,11 @@ func (list *sums) find(currency [3]byte, scale uint8) *sum {
 	return &(*list)[len(*list)-1]
 }
 
-func (list *sums) add(p *posting, sign int64) {
-	const limit = 1 << 62 // A payout is less than 2^60 units, so the next addition cannot overflow.
-	s := list.find(p.kind.currency, p.kind.scale)
-	s.versions += sign
-	if s.units += sign * int64(p.units); s.units > limit || s.units < -limit {
+func (list *sums) add(k *postingKind, p tally) {
+	const limit = 1 << 62 // A tally is less than this, so the next addition cannot overflow.
+	s := list.find(k.currency, k.scale)
+	s.versions += p.count
+	if s.units += p.units; s.units > limit || s.units < -limit {
 		s.large, s.units = s.value(), 0
 	}
 }
