@@ -1,6 +1,8 @@
 package reports
 
 import (
+	"slices"
+
 	"turnout/clicklog/stats"
 	"turnout/internal/money"
 )
@@ -56,6 +58,7 @@ func ReplaceConversions(results []*Result, rows []ConversionRow, total Conversio
 	if len(results) > 0 {
 		added.Sample = results[0].Sample
 	}
+	added.Rows = slices.Grow(added.Rows, len(rows))
 	for i := range rows {
 		added.Rows = append(added.Rows, rows[i].resultRow())
 	}

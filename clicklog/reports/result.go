@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
+	"slices"
 	"time"
 
 	"turnout/clicklog/reports/columns"
@@ -184,6 +185,7 @@ func Merge(results []*Result) (rows []Row, total Row) {
 			merged[k] = add(merged[k], &s.Rows[i], s.Sample)
 		}
 	}
+	rows = slices.Grow(rows, len(merged))
 	for k, t := range merged {
 		rows = append(rows, newRow(k, t))
 	}
