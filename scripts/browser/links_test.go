@@ -201,6 +201,13 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	p.waitText("1 link deleted.")
 	n.wantLinks("tag=creators", 51)
 
+	// When the last page becomes empty, the list shows the one before it.
+	p.waitLinkRows(1)
+	p.click("Select all")
+	p.click("Delete")
+	p.click("Delete 1 link")
+	p.waitLinkRows(50)
+
 	// The next user must not be offered to undo this.
 	p.click("Sign out")
 	p.fill("Access token", n.createToken(`{"scopes":["links:read"]}`))

@@ -2,7 +2,7 @@ import { searchTextOf, shortURL } from "../../lib/address.js";
 import { get, linkPath } from "../../lib/api.js";
 import { count, linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
-import { html } from "../../lib/preact.js";
+import { html, useLayoutEffect } from "../../lib/preact.js";
 import { href, linkHref, setParams } from "../../lib/router.js";
 import { Button, CopyButton } from "../../ui/button.js";
 import { openDialog } from "../../ui/dialog.js";
@@ -102,6 +102,9 @@ export default function Links({ params, user }) {
   const load = (cursor, signal) => (ranked ? loadRanking(filters, sort, period, signal) : loadPage({ ...filters, at, sort, cursor }, signal));
   const pages = usePages(load, [filters, at, sort, ranked && period.key]);
   const links = pages.data?.links ?? [];
+  useLayoutEffect(() => {
+    if (pages.data && links.length === 0 && pages.previous) pages.previous(); // A bulk edit has emptied the last page.
+  }, [pages.data]);
   // The numbers load separately, so that they don't delay the list.
   const slugs = [...new Set(links.map((link) => link.slug))];
   const numbers = useLoad((signal) => {
