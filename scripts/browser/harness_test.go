@@ -72,6 +72,9 @@ func serveSources(t *testing.T, admin string) string {
 	files := http.FileServer(http.Dir(*sources))
 	mux := http.NewServeMux()
 	mux.Handle("/{$}", files)
+	mux.HandleFunc("/docs", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, filepath.Join(*sources, "reference", "index.html"))
+	})
 	mux.Handle("/console/", http.StripPrefix("/console", files))
 	mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: admin}))
 	server := httptest.NewServer(mux)
