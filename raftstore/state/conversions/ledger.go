@@ -194,6 +194,9 @@ func (l *ledgerTx) putEntry(old, e *Entry) error {
 		}
 		old = nil
 	}
+	if err := l.countRewrite(old, e); err != nil {
+		return err
+	}
 	l.buf = e.append(l.buf[:0])
 	if err := l.dropStaleBlocks(e.ID, l.buf); err != nil {
 		return err
@@ -245,6 +248,9 @@ func (l *ledgerTx) remove(e *Entry) error {
 		return err
 	}
 	z.count(e, -1)
+	if err := l.countRewrite(e, nil); err != nil {
+		return err
+	}
 	if err := l.dropStaleBlocks(e.ID, nil); err != nil {
 		return err
 	}

@@ -3,7 +3,10 @@ package conversions
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
+
+	"go.etcd.io/bbolt"
 
 	"turnout/raftstore/state/record"
 )
@@ -20,7 +23,11 @@ func (s *Conversions) SumConversions(ctx context.Context, f Filter) (*Totals, er
 	}
 	before, within, after := f, f, f
 	before.Until, within.Since, within.Until, after.Since = first, first, end, end
-	err := s.sumBlocks(ctx, within, totals)
+	consistent, err := s.sumBlocks(ctx, within, totals)
+	if err == nil && !consistent {
+		*totals = Totals{}
+		return totals, s.sumEntries(ctx, f, totals)
+	}
 	if err == nil {
 		err = s.sumEntries(ctx, before, totals)
 	}
@@ -51,11 +58,16 @@ func (s *Conversions) sumEntries(ctx context.Context, f Filter, totals *Totals) 
 
 // sumBlocks is like sumEntries, but much faster for many entries. It adds all postings of the matching
 // entries, including those after the period, so that all versions but the current ones cancel out. The
-// period must consist of whole slots.
-func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) error {
+// period must consist of whole slots. If consistent is false, an entry was rewritten in the meantime, and
+// totals must be discarded.
+func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) (consistent bool, err error) {
+	rewritesBefore, err := s.rewrites()
+	if err != nil {
+		return false, err
+	}
 	b := newBlock()
 	filter := newRowFilter(b, newSearch(f))
-	return s.eachBlock(ctx, span{firstPosition(f.Since), newPosition(math.MaxInt64, lastZone)}, b, func() {
+	if err := s.eachBlock(ctx, span{firstPosition(f.Since), newPosition(math.MaxInt64, lastZone)}, b, func() {
 		for i := range b.kinds {
 			b.kinds[i].measure &^= measureCarried // These totals have no carryovers.
 		}
@@ -64,7 +76,42 @@ func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) e
 				totals.add(kind, tally{1, int64(b.units[row])})
 			}
 		}
+	}); err != nil {
+		return false, err
+	}
+	rewritesAfter, err := s.rewrites()
+	return rewritesAfter == rewritesBefore, err
+}
+
+// countRewrite records that e is about to replace old, if that can make a running sumBlocks inconsistent. It
+// can't if all changes are at one position, because a position is read in a single transaction. old is nil for
+// a new entry, and e is nil for a deleted one.
+func (l *ledgerTx) countRewrite(old, e *Entry) error {
+	switch {
+	case old == nil && len(e.Versions) == 1:
+		return nil
+	case old == nil || len(old.Versions) > 1:
+	case e == nil || len(e.Versions) == 1, len(e.Versions) == 2 && sameFirstPostings(old, e):
+		return nil
+	}
+	_, err := l.entries.NextSequence()
+	return err
+}
+
+// sameFirstPostings reports whether the first versions of two states of an entry count alike in all totals.
+func sameFirstPostings(a, b *Entry) bool {
+	v, w := &a.Versions[0], &b.Versions[0]
+	return v.Version == w.Version && v.Commission == w.Commission && v.CommissionCurrency == w.CommissionCurrency &&
+		a.Link == b.Link && slices.Equal(a.Tags, b.Tags) && a.Partner == b.Partner && a.ByCoupon == b.ByCoupon && a.Order.Store == b.Order.Store
+}
+
+// rewrites returns the number that countRewrite increments. It is local to this node's links.db.
+func (s *Conversions) rewrites() (n uint64, err error) {
+	err = s.log.View(func(tx *bbolt.Tx) error {
+		n = viewLedger(tx).entries.Sequence()
+		return nil
 	})
+	return n, err
 }
 
 // A rowFilter selects the rows of a block whose entries match a search. It is the equivalent of

@@ -3,6 +3,7 @@ package conversions
 import (
 	"fmt"
 	"math/rand/v2"
+	"sync"
 	"testing"
 	"time"
 
@@ -120,4 +121,23 @@ func TestTotalsSkipBlocksWithoutTheirColumns(t *testing.T) {
 		return replicated.Result{}, tx.Put(l.blocks, all.key(), body)
 	})
 	s.wantSumOfList(t, Filter{Since: epoch})
+}
+
+func TestTotalsAreConsistentIfAnEntryChangesDuringTheSum(t *testing.T) {
+	s := newLedger(t)
+	s.bookAttributed(t, 10, 0)
+	lead := version(ledgerSale(99, 1), Lead, "10", 0)
+	s.book(t, lead, version(lead, Sale, "12", 2))
+	s.pack(t, 3)
+	// Links is first called between the blocks with the lead and with its approval.
+	attribute := sync.OnceFunc(func() {
+		s.attribute(t, Lookup{ID: s.entryOf(t, lead).ID, Attribution: Attribution{Click: ClickKnown, Partner: "acme"}})
+	})
+	sum, err := s.SumConversions(t.Context(), Filter{NoPartner: true, Links: func(uint64) bool {
+		attribute()
+		return true
+	}})
+	if err != nil || sum.Count(Lead) != 0 || sum.Count(Sale) != 10 {
+		t.Errorf("there are %d leads and %d sales without a partner, and error %v; want 10 sales", sum.Count(Lead), sum.Count(Sale), err)
+	}
 }
