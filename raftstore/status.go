@@ -24,6 +24,9 @@ type Status struct {
 	Role          string `json:"role"`    // "voter" or "replica"; "" if not a member
 	Members       int    `json:"members"` // number of voters and replicas, including this node
 	Voters        int    `json:"voters"`
+	// CaughtUp reports whether every entry up to CommitIndex has been processed. AppliedIndex can be
+	// lower even then, because the no-op entry of a new leader doesn't advance it.
+	CaughtUp bool `json:"caught_up"`
 	// LastContactMillis is the time since the last contact with a leader. It is 0 on the leader
 	// itself, and -1 if there has been no contact.
 	LastContactMillis int64 `json:"last_contact_ms"`
@@ -54,13 +57,17 @@ func (s *Store) Status() Status {
 	if reason := s.fence.Reason(); reason != nil {
 		fenced = reason.Error()
 	}
+	// These are read in the order in which an entry passes through the node, and before the applied index.
+	commit := s.raft.CommitIndex()
+	caughtUp := s.raft.AppliedIndex() >= commit && s.queue.pending.Load() == 0
 	return Status{
 		NodeID:              s.options.NodeID,
 		State:               strings.ToLower(s.raft.State().String()),
 		Leader:              leader,
 		Term:                s.raft.CurrentTerm(),
 		AppliedIndex:        s.applied.Load(),
-		CommitIndex:         s.raft.CommitIndex(),
+		CommitIndex:         commit,
+		CaughtUp:            caughtUp,
 		LastIndex:           s.raft.LastIndex(),
 		SnapshotIndex:       snapshot,
 		Role:                string(s.role()),

@@ -50,6 +50,7 @@ type Store struct {
 	// staged holds the new links of a replacement in progress. Only the state machine uses it.
 	staged *table.Table
 
+	queue       *applyQueue
 	applyMu     sync.Mutex // held while entries are applied or links.db is rebuilt
 	lastRebuild time.Time  // when links.db was last rebuilt; guarded by applyMu
 
@@ -183,9 +184,9 @@ func (s *Store) startRaft(config *raft.Config) (err error) {
 			err = fmt.Errorf("%w: an entry is missing", raftlog.ErrDamaged)
 		}
 	}()
-	q := newApplyQueue(s)
-	s.wg.Go(q.run)
-	s.raft, err = raft.NewRaft(config, q, s.log, s.log, s.snapshots, s.transport)
+	s.queue = newApplyQueue(s)
+	s.wg.Go(s.queue.run)
+	s.raft, err = raft.NewRaft(config, s.queue, s.log, s.log, s.snapshots, s.transport)
 	if t, ok := s.transport.(*transport.Transport); ok && err == nil {
 		t.Attach(s.raft, s.log)
 	}

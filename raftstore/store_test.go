@@ -315,6 +315,22 @@ func TestStatusAndMetrics(t *testing.T) {
 		st.AppliedIndex != s.AppliedIndex() || st.CommitIndex < st.AppliedIndex || st.LinksDatabaseBytes == 0 || st.RaftDatabaseBytes == 0 {
 		t.Errorf("status: %+v", st)
 	}
+	// Like a new leader's no-op entry, a barrier is committed without advancing the applied index.
+	if err := s.raft.Barrier(0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the node has caught up", func() bool { return s.Status().CaughtUp })
+	s.applyMu.Lock()
+	written := make(chan error)
+	go func() {
+		_, err := s.propose(t.Context(), s.noopCommand())
+		written <- err
+	}()
+	eventually(t, "a blocked entry counts as a backlog", func() bool { return s.queue.pending.Load() > 0 && !s.Status().CaughtUp })
+	s.applyMu.Unlock()
+	if err := <-written; err != nil {
+		t.Fatal(err)
+	}
 	if problems, err := testutil.CollectAndLint(s); err != nil || len(problems) > 0 {
 		t.Errorf("lint: %v, %v", problems, err)
 	}

@@ -214,7 +214,7 @@ func (w *Watcher) Cluster() api.Cluster {
 func (w *Watcher) describeAll(members []raftstore.Member, local raftstore.Status) (nodes []api.Node) {
 	var maxCommit uint64
 	for _, s := range w.members {
-		maxCommit = max(maxCommit, s.status.Raft.CommitIndex)
+		maxCommit = max(maxCommit, indexToReach(s.status.Raft))
 	}
 	for _, m := range members {
 		s := w.members[m.ID]
@@ -227,9 +227,18 @@ func (w *Watcher) describeAll(members []raftstore.Member, local raftstore.Status
 		}
 		self := *s
 		self.status.Raft, self.status.Version, self.lastResponse = local, w.options.Version, time.Now()
-		nodes = append(nodes, w.describe(m, &self, max(maxCommit, local.CommitIndex)))
+		nodes = append(nodes, w.describe(m, &self, max(maxCommit, indexToReach(local))))
 	}
 	return nodes
+}
+
+// indexToReach returns the applied index of a member that has everything that r knows to be committed.
+// After an election, the commit index is higher than that until the next write.
+func indexToReach(r raftstore.Status) uint64 {
+	if r.CaughtUp {
+		return r.AppliedIndex
+	}
+	return r.CommitIndex
 }
 
 // describe returns the API representation of a member. Its lag is measured against maxCommit, the

@@ -61,7 +61,7 @@ func TestHintWithoutLeader(t *testing.T) {
 		if _, hint := look(b); hint != "it was removed from the cluster" {
 			t.Errorf("when it was removed: %q", hint)
 		}
-		if _, hint := look(c); !strings.HasSuffix(hint, "call DELETE /v1/cluster/nodes/c on a member") {
+		if _, hint := look(c); hint != "start it again. If its machine is gone for good: call DELETE /v1/cluster/nodes/c on a member. Last error: down" {
 			t.Errorf("of another one, when it was removed: %q", hint)
 		}
 	})
@@ -84,6 +84,20 @@ func TestLagIsOfOneMoment(t *testing.T) {
 			t.Errorf("a has applied %d; a, b and c lag %d, %d and %d behind; want 890; 10, 0 and 40",
 				nodes[0].AppliedIndex, nodes[0].Lag, nodes[1].Lag, nodes[2].Lag)
 		}
+	}
+}
+
+// A new leader commits a no-op entry, which no member's applied index includes.
+func TestElectionCausesNoLag(t *testing.T) {
+	a, b, c := raftstore.Member{ID: "a"}, raftstore.Member{ID: "b"}, raftstore.Member{ID: "c"}
+	h := New(Options{NodeID: "a", Version: "1"})
+	current := raftstore.Status{State: "follower", Leader: "b", AppliedIndex: 25, CommitIndex: 26, CaughtUp: true}
+	stale := raftstore.Status{State: "follower", Leader: "b", AppliedIndex: 20, CommitIndex: 20, CaughtUp: true}
+	h.record(b, peer.Status{Version: "1", Raft: current}, nil, time.Now())
+	h.record(c, peer.Status{Version: "1", Raft: stale}, nil, time.Now())
+	nodes := h.describeAll([]raftstore.Member{a, b, c}, current)
+	if nodes[0].Lag != 0 || nodes[1].Lag != 0 || nodes[2].Lag != 5 {
+		t.Errorf("a, b and c lag %d, %d and %d behind; want 0, 0 and 5", nodes[0].Lag, nodes[1].Lag, nodes[2].Lag)
 	}
 }
 

@@ -47,10 +47,12 @@ func (w *Watcher) unreachableHint(m raftstore.Member, err error) string {
 		return "its certificate isn't from this cluster: " + rootCause(err) + "; if the cluster was recovered from another node, this node still belongs to the old one"
 	case errors.Is(err, peer.ErrRefused):
 		return "it refuses this node: " + rootCause(err)
-	case w.options.Declared && w.removed.Load() == nil:
-		return fmt.Sprintf("it doesn't answer: %s; %s", rootCause(err), w.declaredHint(m))
 	}
-	return fmt.Sprintf("it doesn't answer: %s; if its machine is gone for good: %s", rootCause(err), w.removalHint(m))
+	cause := ". Last error: " + rootCause(err)
+	if w.options.Declared && w.removed.Load() == nil {
+		return w.declaredHint(m) + cause
+	}
+	return "start it again. If its machine is gone for good: " + w.removalHint(m) + cause
 }
 
 // declaredHint returns advice about an unreachable member of a declared cluster, where a new node takes
@@ -60,7 +62,7 @@ func (w *Watcher) declaredHint(m raftstore.Member) string {
 		return "start it again; it can't be replaced without a majority of the voters, so if they are gone for good, see turnout recover --help"
 	}
 	return "start it again, or replace its machine: a node with the same settings and an empty data directory takes its place. " +
-		"To remove it without a replacement: " + w.removalHint(m)
+		"The other nodes still accept changes. To remove it without a replacement: " + w.removalHint(m)
 }
 
 // rootCause returns the message of err without the prefixes that describe the failed request.
@@ -88,7 +90,7 @@ func (w *Watcher) removalHint(m raftstore.Member) string {
 	case self.Role == raftstore.Replica:
 		return "call DELETE " + path + " on a voter"
 	}
-	return w.options.CurlCommand("DELETE", path, "")
+	return "`" + w.options.CurlCommand("DELETE", path, "") + "`"
 }
 
 // markRemoved records that a peer has reported this node as removed, and logs it once. The node no
