@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"syscall"
 	"time"
 
 	"turnout/admin/api"
@@ -128,6 +129,9 @@ func (c *Client) Do(req *http.Request) (*http.Response, error) {
 	res, err := c.http.Do(req.WithContext(ctx))
 	if err != nil {
 		stop()
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			return nil, fmt.Errorf("%w; start the node, or give its admin address with --admin or TURNOUT_ADMIN", err)
+		}
 		return nil, keepaliveError(ctx, err)
 	}
 	res.Body = &keepaliveBody{res.Body, ctx, stop}

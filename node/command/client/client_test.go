@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -30,6 +32,14 @@ func TestFrozenNode(t *testing.T) {
 	defer cancel()
 	if err := c.GetJSON(ctx, "/v1/cluster", new(any)); err == nil || ctx.Err() != nil {
 		t.Errorf("it ends with %v, %v; want an end by itself", err, ctx.Err())
+	}
+}
+
+func TestRefusedConnectionNamesTheAddressFlag(t *testing.T) {
+	refuse := roundTripFunc(func(*http.Request) (*http.Response, error) { return nil, syscall.ECONNREFUSED })
+	c := &Client{base: "http://node", http: &http.Client{Transport: refuse}}
+	if err := c.GetJSON(t.Context(), "/v1/cluster", new(any)); !errors.Is(err, syscall.ECONNREFUSED) || !strings.Contains(err.Error(), "--admin") {
+		t.Errorf("got %v, want the cause and a mention of --admin", err)
 	}
 }
 
