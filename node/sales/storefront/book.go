@@ -206,6 +206,14 @@ func (c *credited) describe(r *stores.Result) {
 	}
 }
 
+// rejections describes the reasons that an order's event can give for rejecting it. In Stripe, refunds and
+// disputes are events about a payment instead.
+var rejections = map[conversions.Reason]string{
+	conversions.ReasonRefunded:      "refunded in full",
+	conversions.ReasonCanceled:      "rejected, because the order was canceled",
+	conversions.ReasonPaymentFailed: "rejected, because the payment failed",
+}
+
 func (c *credited) whyBooked(r *stores.Result) string {
 	reason := "credited to the click"
 	if r.ClickID == "" {
@@ -218,7 +226,7 @@ func (c *credited) whyBooked(r *stores.Result) string {
 	case c.Update.Payment.Lost:
 		return "rejected, because a dispute was lost"
 	case r.Status == conversions.Rejected:
-		return "rejected, because the order was canceled or refunded, or its payment failed"
+		return cmp.Or(rejections[c.Update.Snapshot.Reason], "refunded in full, or lost in a dispute")
 	case r.Status == conversions.Lead:
 		return reason + "; a lead, because nothing has been paid"
 	case r.Refunded:
