@@ -697,7 +697,7 @@ paths:
         lists the columns in `header`.
       parameters:
         - {name: dry_run, in: query, description: Show what would happen without creating anything, schema: {type: boolean, default: false}}
-        - {name: column, in: query, description: 'A field and the name of its column, as name=Handle: name, coupon, commission, target, slug or hold_days. Repeatable', schema: {type: array, items: {type: string}}}
+        - {name: column, in: query, description: 'A field and the name of its column, as name=Handle: name, coupon, commission, target, slug, email or hold_days. Repeatable', schema: {type: array, items: {type: string}}}
         - {name: skip_column, in: query, description: Name of a column that is not to be read. Repeatable, schema: {type: array, items: {type: string}}}
         - {name: commission, in: query, description: 'Commission for the rows that have none, such as `10%` or `5.00 USD`', schema: {type: string}}
         - {name: target, in: query, description: Destination URL for the rows that have none, schema: {type: string}}
@@ -726,10 +726,12 @@ paths:
                     items:
                       type: object
                       additionalProperties: false
-                      required: [line, name, coupons, commission, slug, target, unchanged]
+                      required: [line, name, label, email, coupons, commission, slug, target, unchanged]
                       properties:
                         line: {type: integer}
                         name: {type: string, description: Also the tag of the link}
+                        label: {type: string, description: The name as the file spells it}
+                        email: {type: string, description: 'The row''s email address, for sending the invitation. It is not stored'}
                         coupons: {type: array, items: {type: string}}
                         commission: {oneOf: [{$ref: '#/components/schemas/CommissionTerms'}, {type: 'null'}]}
                         slug: {type: string, description: Empty if the partner gets no link}

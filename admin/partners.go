@@ -223,7 +223,7 @@ func (s *Server) importPartners(w *response, r *request) (err error) {
 	// The import continues if the client disconnects, so that it isn't left half done.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), partnerImportTimeout)
 	defer cancel()
-	index, err := plan.Apply(ctx)
+	index, err := plan.Apply(ctx, s.author(r))
 	if err != nil {
 		p := toProblem(err)
 		p.Detail = "the import stopped partway; repeat it to create the rest: " + p.Detail

@@ -205,7 +205,7 @@ var allowedImports = map[string][]string{
 	"admin/sso/ssotest":              {},
 	"admin/partnerfile": {
 		"admin/api", "admin/linkfile/entry", "admin/linkfile/sheet", "internal/commission", "internal/money", "raftstore", "raftstore/link",
-		"raftstore/state/partners", "internal/advice",
+		"raftstore/state/history", "raftstore/state/partners", "internal/advice",
 	},
 	"admin/reporting": {
 		"admin/linkfile/sheet", "raftstore/state/statements",

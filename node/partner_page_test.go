@@ -40,6 +40,9 @@ func TestPartnerPageOverTLS(t *testing.T) {
 			t.Fatalf("import partners %s printed\n%s\nwant %q", step.flag, got, step.want)
 		}
 	}
+	if got := run("changes", "--since", "1h"); !strings.Contains(got, "2 created") {
+		t.Errorf("the history is\n%s\nwant one change for both links", got)
+	}
 	clickAndBuy(n, "/mia", "order-1", "100")
 	clickAndBuy(n, "/zebra", "zebra-1", "100")
 	partner, storedAdmin := run("tokens", "create", "--partner", "mia"), run("tokens", "create", "--scope", "admin")

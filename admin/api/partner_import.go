@@ -19,7 +19,9 @@ type PartnerImportResult struct {
 // An ImportedPartner is a valid row of a table of partners.
 type ImportedPartner struct {
 	Line       int               `json:"line"`
-	Name       string            `json:"name"` // also the tag of the link
+	Name       string            `json:"name"`  // also the tag of the link
+	Label      string            `json:"label"` // the name as the file spells it
+	Email      string            `json:"email"` // returned for sending invitations, and not stored
 	Coupons    []string          `json:"coupons"`
 	Commission *commission.Terms `json:"commission"` // nil if the partner earns none
 	Slug       string            `json:"slug"`       // empty, like Target, if the partner gets no link

@@ -23,6 +23,7 @@ var columnNames = map[string]sheet.Words{
 	"commission": sheet.NewWords("commission,commission rate,commission percent,rate,provision,comisión"),
 	"target":     sheet.NewWords("destination url,destination,target,target url,landing page,landing page url,product url,long url,url,link,ziel,ziel url"),
 	"slug":       sheet.NewWords("slug,short link,keyword,alias"),
+	"email":      sheet.NewWords("email,email address,mail,contact email,courriel,correo"),
 	"hold_days":  sheet.NewWords("hold days,holding period,holding period days"),
 }
 
@@ -131,6 +132,8 @@ func guessColumns(cells []string) map[string]int {
 		switch {
 		case strings.Contains(text, "://"):
 			guesses["target"] = i
+		case len(texts) < 2 && strings.Index(text, "@") > 0: // A handle such as @mia is not an address.
+			guesses["email"] = i
 		case isAmount && (amount.Percent || amount.Currencies != nil && len(texts) == 0 || amount.Currencies != nil && amount.HasFraction()):
 			guesses["commission"] = i // A coupon such as TOP10 could be read as an amount.
 		case len(texts) > 0:

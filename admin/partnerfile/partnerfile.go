@@ -20,11 +20,13 @@ import (
 	"turnout/internal/advice"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/raftstore/state/history"
 	"turnout/raftstore/state/partners"
 )
 
 // Store is the part of [raftstore.Store] that an import needs.
 type Store interface {
+	BeginChange(ctx context.Context) (change uint64, err error)
 	SettingsWithRevision() (link.Settings, uint64)
 	Partners() map[string]partners.Entry
 	PutPartner(ctx context.Context, name string, v partners.Partner, p raftstore.Precondition) (created bool, index uint64, err error)
@@ -84,9 +86,9 @@ func Read(store Store, src sheet.Source, o Options) (_ *Plan, err error) {
 		if len(p.Partners)+p.Rejected == partners.MaxPartners {
 			return nil, &entry.FormatError{Line: line, Problem: fmt.Sprintf("the file has more than %d partners, which is the maximum", partners.MaxPartners)}
 		}
-		v, label, err := t.parseRow(row, &o, currency)
+		v, err := t.parseRow(row, &o, currency)
 		if v.Line = line; err == nil {
-			err = p.add(v, label)
+			err = p.add(v)
 		}
 		if err != nil {
 			p.Rejected++
@@ -102,8 +104,8 @@ func Read(store Store, src sheet.Source, o Options) (_ *Plan, err error) {
 	return p, nil
 }
 
-// add checks a row and adds it to the plan. label is the partner's name as the file spells it.
-func (p *Plan) add(v api.ImportedPartner, label string) error {
+// add checks a row and adds it to the plan.
+func (p *Plan) add(v api.ImportedPartner) error {
 	partner := partners.Default()
 	partner.Tags, partner.Coupons, partner.Commission = []string{v.Name}, v.Coupons, v.Commission
 	if err := partner.Validate(); err != nil {
@@ -117,7 +119,7 @@ func (p *Plan) add(v api.ImportedPartner, label string) error {
 	if err != nil {
 		return err
 	}
-	l, err := p.newLink(&v, label)
+	l, err := p.newLink(&v)
 	if err != nil {
 		return err
 	}
@@ -182,12 +184,12 @@ func (p *Plan) checkPartner(name string, partner *partners.Partner) (isNew bool,
 
 // newLink returns the link to create for v, and gives v its canonical slug and target. It returns nil if
 // v has no link, or if the link exists.
-func (p *Plan) newLink(v *api.ImportedPartner, label string) (*link.Link, error) {
+func (p *Plan) newLink(v *api.ImportedPartner) (*link.Link, error) {
 	if v.Target == "" {
 		return nil, nil
 	}
 	l := link.New()
-	l.Slug, l.Target, l.Tags, l.Note = v.Slug, v.Target, []string{v.Name}, label
+	l.Slug, l.Target, l.Tags, l.Note = v.Slug, v.Target, []string{v.Name}, v.Label
 	if err := l.Canonicalize(); err != nil {
 		return nil, err
 	}
@@ -207,14 +209,23 @@ func (p *Plan) newLink(v *api.ImportedPartner, label string) (*link.Link, error)
 }
 
 // Apply creates the partners and then their links, so that no click precedes its partner. It returns the
-// index of the last write. After an error, the earlier writes remain.
-func (p *Plan) Apply(ctx context.Context) (index uint64, err error) {
+// index of the last write. After an error, the earlier writes remain. In the history, the links are one
+// change by author, and each partner is a change of its own.
+func (p *Plan) Apply(ctx context.Context, author history.Author) (index uint64, err error) {
 	absent := raftstore.Precondition{IfAbsent: true}
 	for _, e := range p.newPartners {
 		if _, index, err = p.store.PutPartner(ctx, e.Name, e.Partner, absent); err != nil {
 			return 0, fmt.Errorf("create the partner %s: %w", e.Name, err)
 		}
 	}
+	if len(p.newLinks) == 0 {
+		return index, nil
+	}
+	author.How = history.Import
+	if author.ChangeID, err = p.store.BeginChange(raftstore.WithAuthor(ctx, author)); err != nil {
+		return 0, fmt.Errorf("create the links: %w", err)
+	}
+	ctx = raftstore.WithAuthor(ctx, author)
 	for _, l := range p.newLinks {
 		r, err := p.store.Put(ctx, l, absent)
 		if err != nil {

@@ -59,6 +59,7 @@ func TestRead(t *testing.T) {
 			file: "Mia\tTOP10\t10%\thttps://store.example/?c={click_id}\nLeo\t\t5%\thttps://store.example/\n",
 			want: []string{"1 mia [TOP10] 10% mia https://store.example/?c={click_id}", "2 leo [] 5% leo https://store.example/?cid={click_id}"},
 		},
+		"pasted with an email address": {file: "@mia\tmia@x.example\tMIA\t10%\n", want: []string{"1 mia [MIA] 10%  "}},
 		"mapped, with defaults": {
 			file:    "Who,Path,Code\nMia,/go/m,X\n",
 			options: Options{Columns: map[string]string{"name": "who", "slug": "Path"}, SkipColumns: []string{"Code"}, Commission: "8%", Target: "https://store.example/"},

@@ -26,39 +26,39 @@ func (t *table) cell(row *sheet.Row, field string) *sheet.Cell {
 	return &sheet.Cell{}
 }
 
-// parseRow parses the cells of a row. label is the partner's name as the file spells it. currency is
-// the cluster's default currency.
-func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.ImportedPartner, label string, err error) {
+// parseRow parses the cells of a row. currency is the cluster's default currency.
+func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.ImportedPartner, err error) {
 	if row.Err != nil {
-		return v, "", row.Err
+		return v, row.Err
 	}
 	var coupons string
 	for _, f := range []struct {
 		field string
 		text  *string
-	}{{"name", &label}, {"coupon", &coupons}, {"slug", &v.Slug}} {
+	}{{"name", &v.Label}, {"coupon", &coupons}, {"slug", &v.Slug}} {
 		if *f.text, err = t.cell(row, f.field).Identifier(); err != nil {
-			return v, "", advice.InField(f.field, err)
+			return v, advice.InField(f.field, err)
 		}
 	}
-	if v.Name, err = partnerName(label); err != nil {
-		return v, "", err
+	if v.Name, err = partnerName(v.Label); err != nil {
+		return v, err
 	}
+	v.Email = strings.TrimSpace(t.cell(row, "email").Text)
 	v.Coupons = strings.FieldsFunc(coupons, func(r rune) bool { return r == ',' || r == ';' || r == '\n' })
 	if v.Commission, err = t.parseTerms(row, o, currency); err != nil {
-		return v, "", err
+		return v, err
 	}
 	target, err := t.cell(row, "target").Address()
 	if err != nil {
-		return v, "", advice.InField("target", err)
+		return v, advice.InField("target", err)
 	}
 	switch target = cmp.Or(target, strings.TrimSpace(o.Target)); {
 	case target != "":
 		v.Slug, v.Target = cmp.Or(strings.TrimPrefix(v.Slug, "/"), v.Name), withClickID(target)
 	case len(v.Coupons) == 0 || v.Slug != "":
-		return v, "", errors.New("the row has no destination URL; only a partner with a coupon and no slug can do without one")
+		return v, errors.New("the row has no destination URL; only a partner with a coupon and no slug can do without one")
 	}
-	return v, label, nil
+	return v, nil
 }
 
 func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commission.Terms, error) {

@@ -40,7 +40,7 @@ import it again.`,
 	}
 	o.Register(cmd)
 	params.Bool("dry-run", false, "create nothing, only show what would happen")
-	params.StringArray("column", nil, "a field and the name of its column, as `name=Handle`: name, coupon, commission, target, slug or hold_days")
+	params.StringArray("column", nil, "a field and the name of its column, as `name=Handle`: name, coupon, commission, target, slug, email or hold_days")
 	params.StringArray("skip-column", nil, "`name` of a column that is not to be read; repeatable")
 	params.String("commission", "", "`rate` for the rows that have none, such as 10% or '5.00 USD'")
 	params.String("target", "", "destination `URL` for the rows that have none")

@@ -176,7 +176,7 @@ func TestImportPartnersWithUnknownColumns(t *testing.T) {
 	p := openPage(t)
 	p.signIn(n)
 	p.visit("partner-import")
-	p.upload("Spreadsheet", "creators.csv", "Who;Promo code;Deal\nMia;MIA10;10\nLeo;LEO10;\n")
+	p.upload("Spreadsheet", "creators.csv", "Who;Promo code;Deal;E-mail\nMia;MIA10;10;\nLeo;LEO10;;leo@example.com\n")
 	p.waitText("Choose the column that has the partners' names.")
 	p.fill("Name", "Who")
 	p.waitText("2 partners would earn no commission.")
@@ -189,7 +189,11 @@ func TestImportPartnersWithUnknownColumns(t *testing.T) {
 	p.click("Import 2 partners")
 	p.waitText("2 partners imported.")
 	p.click("Download invitations")
-	if file := p.download(); !strings.Contains(string(file.Content), "leo,,LEO10,"+n.console+"/#invite=") {
+	file := p.download()
+	if !strings.Contains(string(file.Content), ",Leo,leo@example.com") {
+		t.Errorf("%s lacks Leo's name and email address:\n%s", file.Name, file.Content)
+	}
+	if !strings.Contains(string(file.Content), "leo,,LEO10,"+n.console+"/#invite=") {
 		t.Errorf("%s lacks an invitation for leo:\n%s", file.Name, file.Content)
 	}
 }

@@ -22,6 +22,7 @@ const fields = [
   { name: "target", label: "Destination URL" },
   { name: "slug", label: "Slug", hint: "By default, the name." },
   { name: "hold_days", label: "Holding period" },
+  { name: "email", label: "Email", hint: "Only for the file of invitations. It isn't stored." },
 ];
 const readAdvice = adviceReader((name) => fields.find((field) => field.name === name)?.label ?? name);
 
@@ -101,11 +102,10 @@ function Mapping({ file, onDone }) {
 function Done({ result, user }) {
   const settings = useLoad((signal) => get("/v1/settings", {}, { signal }));
   const host = settings.data?.partner_page_host;
-  const rows = result.partners.filter((row) => !row.unchanged)
-    .map((row) => [row.name, row.slug && (shortURL(row, user) || `/${row.slug}`), row.coupons.join(", ")]);
+  const rows = result.partners.filter((row) => !row.unchanged).map((row) => ({ ...row, link: row.slug && (shortURL(row, user) || `/${row.slug}`) }));
   return html`
     <${Notice} tone="good">${plural(result.created, "partner")} imported.<//>
-    <${Card} title="Invite them" description="Download a file with each partner's link, coupons and personal invitation link, ready for a mail merge.">
+    <${Card} title="Invite them" description="Download a file with each partner's name, email, link, coupons and invitation link, for a mail merge.">
       <${Loaded} result=${settings}>${() => !host && html`<${HostNotice} onChange=${settings.reload} />`}<//>
       <div class="row">
         <${Button} icon="download" disabled=${!settings.data} onClick=${() => saveInvitations(rows, host)}>Download invitations<//>

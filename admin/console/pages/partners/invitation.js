@@ -26,10 +26,10 @@ async function createInvitation(name, host) {
   return invitationURL(token, host ? `https://${host}/` : undefined);
 }
 
-/** saveInvitations creates an invitation for each row, which is [name, short link, coupons], and saves them as a file for a mail merge. */
+/** saveInvitations creates an invitation for each imported partner, whose short URL is in link, and saves them as a file for a mail merge. */
 export async function saveInvitations(rows, host) {
-  const table = [["Partner", "Link", "Coupons", "Invitation"]];
-  for (const row of rows) table.push([...row, await createInvitation(row[0], host)]);
+  const table = [["Partner", "Link", "Coupons", "Invitation", "Name", "Email"]];
+  for (const { name, link, coupons, label, email } of rows) table.push([name, link, coupons.join(", "), await createInvitation(name, host), label, email]);
   saveCSV("invitations.csv", table);
 }
 
