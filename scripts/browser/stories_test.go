@@ -186,6 +186,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	p.waitText("Your coupons")
 	checkView("links")
 	p.click("QR code")
+	p.waitFor(`document.activeElement.textContent === "Download PNG"`) // A text field would open the keyboard.
 	if got := p.scanQRCode(); got != "https://go.example/mia" {
 		t.Errorf("the QR code contains %q", got)
 	}

@@ -6,7 +6,7 @@ import { toast, toastError } from "./toast.js";
  * Button runs onClick, which may be asynchronous. It ignores clicks until that has finished, and shows a toast if a request fails. With
  * href, it is a link instead. kind is "primary", "danger" or "quiet". A button with only an icon needs a label.
  */
-export function Button({ kind, icon, label, href, onClick, disabled, children }) {
+export function Button({ kind, icon, label, href, onClick, disabled, autofocus, children }) {
   const [busy, setBusy] = useState(false);
   const content = html`${icon && html`<${Icon} name=${icon} />`}${children}`;
   if (href) return html`<a class="button ${kind ?? ""}" href=${href} aria-label=${label} title=${label}>${content}</a>`;
@@ -22,7 +22,9 @@ export function Button({ kind, icon, label, href, onClick, disabled, children })
     }
   };
   // A disabled button would lose the keyboard focus, so a busy button is only marked.
-  return html`<button type="button" class=${kind} aria-label=${label} title=${label} aria-busy=${busy} disabled=${disabled} onClick=${click}>${content}</button>`;
+  return html`
+    <button type="button" class=${kind} aria-label=${label} title=${label} aria-busy=${busy} disabled=${disabled} autofocus=${autofocus}
+      onClick=${click}>${content}</button>`;
 }
 
 // copyBySelection copies text on pages that were loaded over plain HTTP, which have no clipboard API.

@@ -21,13 +21,15 @@ export function QRDialog({ url, name, close }) {
   const [text, setText] = useState(url);
   const code = useMemo(() => text && qrCode(text), [text]);
   const save = (format) => async () => saveFile(`${qrFileName(name)}.${format}`, await qrImage(code, format));
+  const hint = html`To count scans separately, add a parameter such as <code class="nowrap">?utm_source=poster</code>.`;
+  // The focus starts on a button, because in the text field it would open a phone's keyboard over the code.
   return html`
     <${Dialog} title="QR code" onClose=${close}>
       <${QRCode} text=${text} />
-      <${TextField} label="Address" hint="To count scans separately, add a parameter such as ?utm_source=poster." value=${text} onChange=${setText} />
+      <${TextField} label="Address" hint=${hint} value=${text} onChange=${setText} />
       <div class="form-actions">
         <${Button} icon="download" disabled=${!code} onClick=${save("svg")}>Download SVG<//>
-        <${Button} kind="primary" icon="download" disabled=${!code} onClick=${save("png")}>Download PNG<//>
+        <${Button} kind="primary" autofocus icon="download" disabled=${!code} onClick=${save("png")}>Download PNG<//>
       </div>
     <//>`;
 }

@@ -48,7 +48,7 @@ function Preview({ plan, change }) {
   const single = change?.before && change.after && reverted(plan) === 1 && skipped(plan) === 0;
   return html`
     ${counts && html`<p>Undoing it ${counts}.</p>`}
-    ${plan.differences && counts && html`<${Details} items=${[["Restored", names("created")], ["Reverted", names("updated")], ["Deleted", names("deleted")]]} />`}
+    ${plan.differences && counts && html`<${Details} items=${[["To restore", names("created")], ["To revert", names("updated")], ["To delete", names("deleted")]]} />`}
     ${plan.settings.length > 0 && html`<p>${describeReversal(plan, change)}</p>`}
     ${single && html`<${FieldChanges} fields=${changedFields(change.what, change.after, change.before)} />`}`;
 }

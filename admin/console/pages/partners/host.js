@@ -16,7 +16,7 @@ function HostDialog({ settings, close }) {
   return html`
     <${Dialog} title="Address of the partner page" onClose=${close}>
       <${Form} form=${form} submit="Save" onSubmit=${save} onCancel=${close}>
-        <p>Partners see their own links and earnings at this address, over HTTPS. They can't reach the console or anyone else's data there.</p>
+        <p>Partners see their own links and earnings at this address, over HTTPS on port 443. They can't reach the console or anyone else's data.</p>
         <${TextField} name="partner_page_host" label="Host name" placeholder="partners.example.com" inputmode="url" autofocus
           hint="Point it at the same servers as your links. Use a separate name, because links don't work on it. Leave it empty to turn the page off." />
         ${!settings.acme?.accept_terms && html`

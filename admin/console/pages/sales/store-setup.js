@@ -14,14 +14,14 @@ export const storeKinds = {
     webhook: "In Shopify, open Settings → Notifications → Webhooks. Create one webhook for each event below, with the format set to JSON and this URL.",
     events: { "orders/paid": "Order payment", "orders/updated": "Order update", "orders/cancelled": "Order cancellation" },
     secret: "Shopify shows it below the list of webhooks.",
-    script: "Without it, an order counts only if it is placed in the same visit. Add it to the <head> of your theme.liquid file.",
+    script: "Without it, their orders count only with a coupon. Add it to the <head> of your theme.liquid file.",
   },
   woocommerce: {
     title: "WooCommerce",
     webhook: "In WordPress, open WooCommerce → Settings → Advanced → Webhooks. Add one active webhook for each topic below, with this delivery URL.",
     events: { "order.created": "Order created", "order.updated": "Order updated", "subscription.created": "Subscription created, if you sell subscriptions" },
     secret: "Generate a secret and save it here. Then paste it into the Secret field of each webhook.",
-    script: "Without it, an order counts only if it is placed in the same visit. Add it to the <head> of every page.",
+    script: "Without it, their orders count only with a coupon. Add it to the <head> of every page.",
   },
   stripe: {
     title: "Stripe",
@@ -97,7 +97,8 @@ export function StoreSetup({ store, user, onSaved }) {
     {
       title: "Place a test order",
       body: html`
-        <p>Use a partner's coupon, or follow a link whose destination has <code>{click_id}</code> in any parameter. The order appears under Events.</p>`,
+        <p>Use a partner's coupon, or follow a link whose destination has <code>{click_id}</code> in any parameter. The order appears under Events.</p>
+        <p>An order in the store's test mode is listed there too, but doesn't count as a sale.</p>`,
     },
   ];
   return html`<${Steps} steps=${steps} />`;

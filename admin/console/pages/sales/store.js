@@ -32,7 +32,7 @@ const outcomes = {
 
 function Outcome({ event }) {
   const { label, tone, explanation } = outcomes[event.outcome];
-  const reason = event.reason ? sentence(event.reason) : explanation ?? (event.status && `Status: ${new Map(statusOptions).get(event.status)}`);
+  const reason = event.reason ? sentence(event.reason).replace(/[^.]$/, "$&.") : explanation ?? (event.status && `Status: ${new Map(statusOptions).get(event.status)}`);
   return html`<${Badge} tone=${tone}>${label}<//>${reason && html`<div class="event-reason">${reason}</div>`}`;
 }
 
