@@ -85,6 +85,9 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	checkNumbers()
 	p.fill("Search links", "https://go.example.com/creator-0")
 	p.waitLinkRows(10)
+	p.fill("Search links", "shop.example/%68ats")
+	p.click("Search the domain shop.example")
+	p.waitLinkRows(1)
 
 	// All creators come first and have this slug in their destination.
 	n.call("PUT", "/v1/links/old", `{"target":"https://shop.example/"}`)

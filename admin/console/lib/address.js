@@ -24,14 +24,19 @@ function originOf(domain, publicAddress) {
   return publicHost.endsWith(domain.slice(1)) ? publicAddress : null;
 }
 
+/** splitShortURL returns the host and the slug of a text that looks like a short URL, with or without its scheme. It returns null for other text. */
+export function splitShortURL(text) {
+  const [, host, slug] = text.match(/^(?:https?:\/\/)?([^/]+)\/([^?#]+)/i) ?? [];
+  if (!slug) return null;
+  try {
+    return { host: host.toLowerCase(), slug: decodeURIComponent(slug) };
+  } catch {
+    return { host: host.toLowerCase(), slug }; // It has a lone percent sign.
+  }
+}
+
 /** searchTextOf returns what to search links for. A short URL at the public address stands for its slug, since links don't store that address. */
 export function searchTextOf(typed, user) {
-  const text = typed.trim();
-  const [, host, slug] = text.match(/^(?:https?:\/\/)?([^/]+)\/([^?#]+)/i) ?? [];
-  if (!slug || !user.public_url || host.toLowerCase() !== new URL(user.public_url).host) return text;
-  try {
-    return decodeURIComponent(slug);
-  } catch {
-    return slug; // It has a lone percent sign.
-  }
+  const short = splitShortURL(typed.trim());
+  return short && user.public_url && short.host === new URL(user.public_url).host ? short.slug : typed.trim();
 }

@@ -1,4 +1,4 @@
-import { searchTextOf, shortURL } from "../../lib/address.js";
+import { searchTextOf, shortURL, splitShortURL } from "../../lib/address.js";
 import { get, linkPath } from "../../lib/api.js";
 import { count, linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
@@ -81,8 +81,12 @@ function listColumns(links, report, user) {
 function NoLinks({ filters, ranked, user }) {
   if (Object.values(filters).some(Boolean) || ranked) {
     const clear = html`<${Button} onClick=${() => setParams({ text: "", tag: "", domain: "", broken: "", sort: "" })}>Show all links<//>`;
+    // A search doesn't look at domains, because the text may as well be a destination.
+    const { host, slug } = splitShortURL(filters.text) ?? {};
+    const onDomain = /^[\w-]+(\.[\w-]+)+$/.test(host ?? "") && html`
+      <${Button} onClick=${() => setParams({ text: slug, domain: host })}>Search the domain ${host}<//>`;
     const hint = filters.broken && "Destinations are checked only while “Check destinations” is on under Settings.";
-    return html`<${Empty} title="No links match." action=${clear}>${hint}<//>`;
+    return html`<${Empty} title="No links match." action=${onDomain || clear}>${hint}<//>`;
   }
   if (!user.can.writeLinks) return html`<${Empty} title="No links yet." />`;
   const create = html`<${Button} href=${href("link")}>Create a link<//>`;
