@@ -321,13 +321,18 @@ func TestStatusAndMetrics(t *testing.T) {
 	}
 	eventually(t, "the node has caught up", func() bool { return s.Status().CaughtUp })
 	s.applyMu.Lock()
-	written := make(chan error)
+	unlock := sync.OnceFunc(s.applyMu.Unlock)
+	defer unlock()
+	written := make(chan error, 1)
 	go func() {
 		_, err := s.propose(t.Context(), s.noopCommand())
 		written <- err
 	}()
-	eventually(t, "a blocked entry counts as a backlog", func() bool { return s.queue.pending.Load() > 0 && !s.Status().CaughtUp })
-	s.applyMu.Unlock()
+	eventually(t, "the entry is queued", func() bool { return s.queue.pending.Load() > 0 })
+	if s.Status().CaughtUp {
+		t.Error("the node has caught up, although an entry is waiting to be applied")
+	}
+	unlock()
 	if err := <-written; err != nil {
 		t.Fatal(err)
 	}
