@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/base64"
@@ -244,6 +245,10 @@ func (s *Store) newScanFilter(q *ListQuery) *scanFilter {
 // read reports whether the query selects the encoded link. If so, it sets o to the outline of the fields
 // that the binding allows.
 func (f *scanFilter) read(o *link.Outline, encoded []byte) (matches bool, err error) {
+	// Tags are stored verbatim, and searching for one is faster than reading the outline.
+	if len(f.tags) == 1 && !bytes.Contains(encoded, []byte(f.tags[0])) {
+		return false, nil
+	}
 	if err := o.Read(encoded); err != nil {
 		return false, err
 	}

@@ -123,6 +123,9 @@ func (w *walker) next() bool {
 		if w.key == nil {
 			return false
 		}
+		if w.selection.Scope == (Scope{}) && !w.regexes && !w.wholeSlug {
+			return true
+		}
 		domain, match, slug, err := record.SplitLinkKey(w.key)
 		if err != nil {
 			return true // The caller gets the error when it decodes the link.

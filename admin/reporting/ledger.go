@@ -149,6 +149,12 @@ func (c *Coordinator) newGrouping(results []*reports.Result) *grouping {
 		query: conversions.PostingQuery{Since: roundUp(c.q.Since), Until: roundUp(c.q.Until), ByLink: c.q.linkDim != "" || c.q.filtersLinks() || !c.q.Binding.Empty()},
 		rows:  map[int64]map[string]*rowSums{}, labels: map[uint64][]string{},
 	}
+	switch {
+	case g.viewer != nil: // Its conversions may be on links that the query no longer selects; see labelsOf.
+		g.query.Partner = g.viewer.Partner
+	case c.q.filtersLinks():
+		g.query.Links = func(number uint64) bool { return g.cachedLabels(number) != nil }
+	}
 	if c.q.timeDim != "" {
 		g.query.Step = bucketFunc(c.q.timeDim, c.q.Zone)
 	}
@@ -206,11 +212,7 @@ func (g *grouping) labelsOf(p *conversions.Group) []string {
 	if !p.VisibleTo(g.viewer) {
 		return nil
 	}
-	labels, known := g.labels[p.Link()]
-	if !known {
-		labels = g.linkLabels(p.Link())
-		g.labels[p.Link()] = labels
-	}
+	labels := g.cachedLabels(p.Link())
 	if labels != nil || g.viewer == nil || g.viewer.HasLink(p.Link()) {
 		return labels
 	}
@@ -222,6 +224,15 @@ func (g *grouping) labelsOf(p *conversions.Group) []string {
 	former := *l
 	former.Tags = p.Tags()
 	return g.labelsOfLink(&former)
+}
+
+func (g *grouping) cachedLabels(number uint64) []string {
+	labels, known := g.labels[number]
+	if !known {
+		labels = g.linkLabels(number)
+		g.labels[number] = labels
+	}
+	return labels
 }
 
 // appendLabel appends the row label for p and a label of its link, like [reports.JoinLabel].
@@ -271,7 +282,7 @@ func AddLedgerToStats(ctx context.Context, ledger Ledger, viewer *conversions.Vi
 	if state, err := ledger.AwaitLedger(ctx); err != nil || state != conversions.LedgerComplete {
 		return results, err
 	}
-	query := conversions.PostingQuery{Since: q.Since, Until: until, ByLink: true}
+	query := conversions.PostingQuery{Since: q.Since, Until: until, ByLink: true, Links: func(number uint64) bool { return number == q.Number }}
 	switch q.Step {
 	case stats.Hourly:
 		query.Step = func(t time.Time) time.Time { return t.Truncate(time.Hour) }

@@ -43,8 +43,13 @@ func (o *Outline) Read(b []byte) error {
 	var updated int64
 	for rest := b[1:]; len(rest) > 0; {
 		id := rest[0] // All field numbers take one byte.
-		value, after := cutBytes(rest[1:])
-		switch rest = after; id {
+		var value []byte
+		if len(rest) > 1 && rest[1] < 0x80 && int(rest[1]) <= len(rest)-2 { // So do most lengths.
+			value, rest = rest[2:][:rest[1]], rest[2:][rest[1]:]
+		} else {
+			value, rest = cutBytes(rest[1:])
+		}
+		switch id {
 		case fieldDomain:
 			o.Domain = value
 		case fieldSlug:
@@ -135,37 +140,37 @@ func (s *TextSearch) inAny(list [][]byte) bool {
 }
 
 func (s *TextSearch) in(b []byte) bool {
-	var classes byte
-	for _, c := range b {
-		classes |= byteClasses[c]
-	}
-	switch {
-	case classes&classNotASCII != 0:
-		b = bytes.ToLower(b)
-	case classes&classUpper != 0:
-		s.lower = append(s.lower[:0], b...)
-		for i, c := range s.lower {
-			s.lower[i] = ascii.Lower(c)
-		}
-		b = s.lower
+	if !isLowerASCII(b) {
+		b = s.toLower(b)
 	}
 	return bytes.Contains(b, s.text)
 }
 
-// These flags describe the bytes that may change when text is converted to lower case.
-const (
-	classUpper = 1 << iota
-	classNotASCII
-)
+// toLower is like [bytes.ToLower], but doesn't allocate for ASCII. The result is valid until the next call.
+func (s *TextSearch) toLower(b []byte) []byte {
+	s.lower = append(s.lower[:0], b...)
+	for i, c := range b {
+		if c >= utf8.RuneSelf {
+			return bytes.ToLower(b)
+		}
+		s.lower[i] = ascii.Lower(c)
+	}
+	return s.lower
+}
 
-var byteClasses = func() (classes [256]byte) {
-	for c := range classes {
-		switch {
-		case c >= utf8.RuneSelf:
-			classes[c] = classNotASCII
-		case ascii.Lower(byte(c)) != byte(c):
-			classes[c] = classUpper
+// isLowerASCII reports whether b is ASCII without capital letters. It tests eight bytes at a time.
+func isLowerASCII(b []byte) bool {
+	const ones = 0x0101010101010101
+	var found uint64
+	for ; len(b) >= 8; b = b[8:] {
+		// The high bit of each sum is set if the byte is at least 'A', or greater than 'Z'.
+		w := binary.LittleEndian.Uint64(b)
+		found |= w | (w+ones*(0x80-'A'))&^(w+ones*(0x7f-'Z'))
+	}
+	for _, c := range b {
+		if c >= utf8.RuneSelf || ascii.Lower(c) != c {
+			return false
 		}
 	}
-	return classes
-}()
+	return found&(ones*0x80) == 0
+}

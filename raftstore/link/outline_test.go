@@ -45,3 +45,15 @@ func TestOutlineOfTruncatedLinkIsRefused(t *testing.T) {
 		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }
+
+func TestEachCapitalLetterIsDetectedAtEachPosition(t *testing.T) {
+	for c := range 256 {
+		for i := range 10 {
+			b := []byte("a@[`{z/09~")
+			b[i] = byte(c)
+			if got, want := isLowerASCII(b), c < 0x80 && (c < 'A' || c > 'Z'); got != want {
+				t.Errorf("isLowerASCII(%q) = %t, want %t", b, got, want)
+			}
+		}
+	}
+}

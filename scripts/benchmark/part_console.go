@@ -111,7 +111,7 @@ func (s *settings) measureConsole(w *workload, links, conversions int) (column [
 	if len(ledger.Conversions) == 0 {
 		return nil, errors.New("the ledger is empty")
 	}
-	browser, err := startChromium(startProcessGroup, filepath.Join(s.dir, fmt.Sprint("profile-", conversions)), "--window-size=1280,900")
+	browser, err := startChromium(startProcessGroup, filepath.Join(s.dir, fmt.Sprint("profile-", conversions)), "--window-size=1280,900", "--disable-back-forward-cache")
 	if err != nil {
 		return nil, err
 	}

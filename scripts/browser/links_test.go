@@ -146,6 +146,7 @@ func TestLinkListAndBulkActions(t *testing.T) {
 	p.click("Edit tags")
 	p.fill("Add tags", "autumn, sale")
 	p.fill("Remove tags", "summer")
+	p.waitFor(`document.querySelector("dialog datalist option[value=creators]")`)
 	p.click("Preview")
 	p.click("Update 2 links")
 	p.waitText("2 links updated.", "No links match.")

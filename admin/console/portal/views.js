@@ -40,7 +40,7 @@ export function Links({ user }) {
 /** Clicks shows where the partner's clicks come from. */
 export function Clicks({ params }) {
   const period = readPeriod(params);
-  const breakdowns = [["Links", "link"], ["Referrers", "referrer"], ["Countries", "country"], ["Devices", "device"]];
+  const breakdowns = [["Links", "link"], ["Referrers", "referrer"], ["Countries", "country"], ["Devices", "device"], ["Sources", "utm_source"]];
   return html`
     <${Page} title="Clicks" actions=${html`<${PeriodPicker} period=${period} />`}>
       <${Summary} period=${period} measures=${["clicks", "visitors", "conversion_rate"]} />

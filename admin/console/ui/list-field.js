@@ -5,8 +5,9 @@ import { Icon } from "./icon.js";
 /**
  * ListField has an array as its value, and shows each entry with a button that removes it. With options, each of which is [value, label], entries
  * are chosen. Otherwise they are typed, separated by commas or Enter; suggestions lists likely ones, and parse and format convert from and to text.
+ * onUse is called when the user enters the field or types in it.
  */
-export function ListField({ options, suggestions, placeholder, parse = (text) => text, format = String, ...field }) {
+export function ListField({ options, suggestions, placeholder, parse = (text) => text, format = String, onUse, ...field }) {
   const [draft, setDraft] = useState("");
   const labelOf = (entry) => options?.find(([option]) => option === entry)?.[1] ?? format(entry);
   const render = ({ props, value: entries, change }) => {
@@ -21,6 +22,10 @@ export function ListField({ options, suggestions, placeholder, parse = (text) =>
       event.preventDefault();
       add(event);
     };
+    const type = ({ target }) => {
+      setDraft(target.value);
+      onUse?.();
+    };
     const remove = (entry) => {
       change(entries.filter((other) => other !== entry));
       document.getElementById(props.id).focus();
@@ -32,7 +37,7 @@ export function ListField({ options, suggestions, placeholder, parse = (text) =>
       </select>`;
     const input = () => html`
       <input ...${props} autocomplete="off" list=${suggestions && `${props.id}-suggestions`} placeholder=${entries.length > 0 ? "" : placeholder}
-        value=${draft} onInput=${(event) => setDraft(event.target.value)} onChange=${add} onBlur=${add} onKeyDown=${handleKey} />`;
+        value=${draft} onInput=${type} onChange=${add} onFocus=${onUse} onBlur=${add} onKeyDown=${handleKey} />`;
     return html`
       <div class="list-field">
         <span class="list-entries">

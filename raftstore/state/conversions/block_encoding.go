@@ -236,6 +236,20 @@ func newBlock() *block {
 	return b
 }
 
+// keep removes all rows but the given ones, which must be in ascending order.
+func (b *block) keep(rows []int) {
+	compact := func(list []uint64) []uint64 {
+		for i, row := range rows {
+			list[i] = list[row]
+		}
+		return list[:len(rows)]
+	}
+	b.units = compact(b.units)
+	for _, c := range b.columns {
+		c.rows = compact(c.rows)
+	}
+}
+
 func (b *block) kindOf(row int) *postingKind { return &b.kinds[b.kind.rows[row]] }
 
 type column struct {

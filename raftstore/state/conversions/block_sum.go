@@ -20,6 +20,10 @@ type PostingQuery struct {
 	Step       func(time.Time) time.Time
 	ByLink     bool     // group by the link, its tags at the time, and the partner
 	Dimensions []string // group by these dimensions of the click
+	// Links and Partner are as in a [Filter]. They save time by skipping postings before they are grouped, but
+	// the selector may still receive others.
+	Links   func(number uint64) bool
+	Partner string
 }
 
 // A Group describes postings that a [PostingQuery] doesn't distinguish. Its slices are valid only
@@ -91,7 +95,8 @@ type postingSum struct {
 	selector Selector
 	group    Group
 
-	block *block
+	block  *block
+	filter *rowFilter // nil if all rows are wanted
 	// These are columns of block. A column is nil if the query doesn't need it.
 	click, slot, link, tags, partner *column
 	dimensions                       []*column
@@ -129,11 +134,17 @@ func newPostingSum(q PostingQuery, selector Selector) *postingSum {
 	for _, name := range q.Dimensions {
 		s.dimensions = append(s.dimensions, s.block.column(name))
 	}
+	if q.Links != nil || q.Partner != "" {
+		s.filter = newRowFilter(s.block, Filter{Links: q.Links, Partner: q.Partner})
+	}
 	s.group.Values = make([][]byte, len(q.Dimensions))
 	return s
 }
 
 func (s *postingSum) addBlock() {
+	if s.filter != nil {
+		s.block.keep(s.filter.matchingRows())
+	}
 	if s.slot != nil {
 		s.mergeSlots()
 	}

@@ -108,6 +108,9 @@ func expectedRows(q PostingQuery, entries []*Entry) map[string]string {
 	}
 	sums := map[string]*sum{}
 	for _, e := range entries {
+		if q.Links != nil && !q.Links(e.Link) || q.Partner != "" && e.Partner != q.Partner {
+			continue
+		}
 		var values []string
 		for _, name := range q.Dimensions {
 			if values = append(values, e.Dimension(name)); name == PartnerDimension {
@@ -218,6 +221,8 @@ func TestSumsStayExactWhilePackedEntriesChange(t *testing.T) {
 		for _, q := range []PostingQuery{
 			{Until: endOfTime, Step: startOfHour, ByLink: true, Dimensions: []string{"country", "sub1", "sub17", PartnerDimension}},
 			{Since: since, Until: since.Add(time.Duration(rng.IntN(200)) * time.Minute), Dimensions: []string{"sub1", "sub1"}},
+			{Until: endOfTime, Step: startOfHour, ByLink: true, Links: func(number uint64) bool { return number == 2 }},
+			{Until: endOfTime, Dimensions: []string{"country"}, Partner: "acme"},
 		} {
 			if diff := cmp.Diff(expectedRows(q, entries), s.rows(t, q)); diff != "" {
 				t.Fatalf("round %d, from %v to %v (-want +got):\n%s", round, q.Since, q.Until, diff)

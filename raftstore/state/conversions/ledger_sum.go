@@ -66,7 +66,11 @@ func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) (
 		return false, err
 	}
 	b := newBlock()
-	filter := newRowFilter(b, newSearch(f))
+	filter := newRowFilter(b, f)
+	filter.require(columnEntrySlot, func(value []byte) bool {
+		slot := decodeNumber(value)
+		return slot >= slotOf(f.Since.UnixMicro()) && (f.Until.IsZero() || slot < slotOf(f.Until.UnixMicro()))
+	})
 	if err := s.eachBlock(ctx, span{firstPosition(f.Since), newPosition(math.MaxInt64, lastZone)}, b, func() {
 		for i := range b.kinds {
 			b.kinds[i].measure &^= measureCarried // These totals have no carryovers.
@@ -112,83 +116,4 @@ func (s *Conversions) rewrites() (n uint64, err error) {
 		return nil
 	})
 	return n, err
-}
-
-// A rowFilter selects the rows of a block whose entries match a search. It is the equivalent of
-// [search.matches], except that it ignores the status.
-type rowFilter struct {
-	block  *block
-	tests  []columnTest
-	viewer *Viewer
-	// These columns are nil unless there is a viewer.
-	link, tags, partner *column
-
-	rows     []int
-	accepted []bool // by index in the column that is being tested
-}
-
-// A columnTest is a condition for the values of one column. It is evaluated once for each distinct value in a block.
-type columnTest struct {
-	column  *column
-	accepts func(value []byte) bool
-}
-
-// newRowFilter returns the filter for q, and adds the columns that it needs to b.
-func newRowFilter(b *block, q *search) *rowFilter {
-	f := &rowFilter{block: b, viewer: q.Viewer}
-	test := func(name string, accepts func([]byte) bool) {
-		f.tests = append(f.tests, columnTest{b.column(name), accepts})
-	}
-	test(columnEntrySlot, func(value []byte) bool {
-		slot := decodeNumber(value)
-		return slot >= slotOf(q.Since.UnixMicro()) && (q.Until.IsZero() || slot < slotOf(q.Until.UnixMicro()))
-	})
-	if q.Partner != "" || q.NoPartner {
-		test(PartnerDimension, q.selectsPartner)
-	}
-	if q.Store != "" {
-		test(columnStore, func(value []byte) bool { return string(value) == q.Store })
-	}
-	if q.Links != nil {
-		test(columnClick, func(value []byte) bool { return q.Viewer.SeesClick(decodeNumber(value)&flagByCoupon != 0) })
-		test(columnLink, func(value []byte) bool { return q.selectsLink(decodeNumber(value)) })
-	}
-	if q.Viewer != nil {
-		f.link, f.tags, f.partner = b.column(columnLink), b.column(columnTags), b.column(PartnerDimension)
-	}
-	return f
-}
-
-// matchingRows returns the numbers of the matching rows of the current block. They are valid until the next call.
-func (f *rowFilter) matchingRows() []int {
-	f.rows = zeroed(f.rows, len(f.block.units))
-	for row := range f.rows {
-		f.rows[row] = row
-	}
-	for _, t := range f.tests {
-		if len(f.rows) == 0 {
-			break
-		}
-		f.accepted = zeroed(f.accepted, len(t.column.values))
-		for i, value := range t.column.values {
-			f.accepted[i] = t.accepts(value)
-		}
-		f.keep(func(row int) bool { return f.accepted[t.column.rows[row]] })
-	}
-	if f.viewer != nil {
-		f.keep(func(row int) bool {
-			return f.viewer.sees(&head{link: decodeNumber(f.link.value(row)), tags: f.tags.value(row), partner: f.partner.value(row)})
-		})
-	}
-	return f.rows
-}
-
-func (f *rowFilter) keep(matches func(row int) bool) {
-	kept := f.rows[:0]
-	for _, row := range f.rows {
-		if matches(row) {
-			kept = append(kept, row)
-		}
-	}
-	f.rows = kept
 }

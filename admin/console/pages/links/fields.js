@@ -22,8 +22,10 @@ export function TimeField({ value, onChange, ...props }) {
   return html`<${TextField} type="datetime-local" max="9999-12-31T23:59" ...${props} value=${text} onChange=${change} />`;
 }
 
-/** TagsField is a ListField that suggests the most used tags. */
+/** TagsField is a ListField that suggests the most used tags. It loads them when it is first used, because counting them scans all links. */
 export function TagsField(props) {
-  const { data } = useLoad((signal) => get("/v1/tags", { limit: 200 }, { signal }));
-  return html`<${ListField} placeholder="Type a tag and press Enter" suggestions=${data?.tags.map(({ tag }) => tag) ?? []} ...${props} />`;
+  const [used, setUsed] = useState(false);
+  const { data } = useLoad((signal) => (used ? get("/v1/tags", { limit: 200 }, { signal }) : undefined), [used]);
+  const suggestions = data?.tags.map(({ tag }) => tag) ?? [];
+  return html`<${ListField} placeholder="Type a tag and press Enter" suggestions=${suggestions} onUse=${() => setUsed(true)} ...${props} />`;
 }

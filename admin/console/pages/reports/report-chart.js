@@ -14,8 +14,11 @@ const maxDaysByHour = 31;
 async function loadGroups(load, filters, unit, name) {
   const top = await load({ by: name, limit: maxLines + 1 });
   const values = top.rows.map((row) => row[name]).filter((value) => isSelectable(name, value)).slice(0, maxLines);
+  const loadLines = (value) => load({ ...withFilter(filters, name, value), by: `${unit},${name}` });
+  // One request can select several links, but only one value of another dimension.
+  const ofLinks = name === "link" && values.length > 0 && loadLines(values.flatMap(possibleSlugs));
   return Promise.all(values.map(async (value) => {
-    const { rows } = await load({ ...withFilter(filters, name, name === "link" ? possibleSlugs(value) : value), by: `${unit},${name}` });
+    const { rows } = await (ofLinks || loadLines(value));
     return { name: valueLabel(name, value), rows: rows.filter((row) => row[name] === value) };
   }));
 }
@@ -32,12 +35,16 @@ async function loadChart({ period, filters, unit, split, compared }, signal) {
   return { report, end: period.end, groups: groups.length > 0 ? groups : undefined, previous };
 }
 
-/** ReportChart draws a measure over a period. If by has a time and another dimension, the top values of that dimension each have a line. */
-export function ReportChart({ period, filters, by, compared, measure }) {
+/** useChart loads the data for a ReportChart. If by has a time and another dimension, the top values of that dimension each have a line. */
+export function useChart({ period, filters, by, compared }) {
   const time = by.find(isTime);
   const unit = time === "hour" && daysBetween(period.first, period.last) >= maxDaysByHour ? "day" : (time ?? period.step);
   const split = time && by.find((name) => name !== time);
   const options = { filters, unit, split, compared: compared && !split && (unit === "hour" || unit === "day") };
-  const result = useLoad((signal) => loadChart({ period, ...options }, signal), [period.key, JSON.stringify(options)]);
+  return useLoad((signal) => loadChart({ period, ...options }, signal), [period.key, JSON.stringify(options)]);
+}
+
+/** ReportChart draws a measure of the result of useChart. */
+export function ReportChart({ result, measure }) {
   return html`<${Loaded} result=${result}>${(data) => html`<${Timeline} ...${data} measure=${measure} />`}<//>`;
 }

@@ -12,7 +12,7 @@ import { dimensions, isTime } from "./dimensions.js";
 import { conditionsOf, Filters, readFilters } from "./filters.js";
 import { measures, usualMeasures } from "./measures.js";
 import { CountryCredit, CurrencyNote, Warnings } from "./notes.js";
-import { ReportChart } from "./report-chart.js";
+import { ReportChart, useChart } from "./report-chart.js";
 import { chooseColumns, readColumns, ReportTable } from "./report-table.js";
 import { SplitVerdict } from "./split.js";
 import { Figures } from "./summary.js";
@@ -66,17 +66,17 @@ function PeriodNote({ report, period, comparedWith }) {
   return html`<p class="note">${sentences.filter(Boolean).join(" ")}</p>`;
 }
 
-function ChartCard({ report, options, params }) {
+function ChartCard({ report, chart, options, params }) {
   const measure = Object.hasOwn(measures, params.get("chart")) ? params.get("chart") : "clicks";
-  const { period, filters, by, comparedWith } = options;
+  const { period, comparedWith } = options;
   const choices = Object.entries(measures).map(([name, { title }]) => [name, title]);
   return html`
     <${Card}>
       <${Figures} total=${report.total} previous=${report.previous} names=${usualMeasures(report.total)} selected=${measure} />
-      <${ReportChart} period=${period} filters=${filters} by=${by} compared=${Boolean(comparedWith)} measure=${measure} />
+      <${ReportChart} result=${chart} measure=${measure} />
       <div class="row spread inline-fields">
         <${PeriodNote} report=${report} period=${period} comparedWith=${comparedWith} />
-        <${SelectField} label="Chart" options=${choices} value=${measure} onChange=${(chart) => setParams({ chart }, { replace: true })} />
+        <${SelectField} label="Chart" options=${choices} value=${measure} onChange=${(name) => setParams({ chart: name }, { replace: true })} />
       </div>
     <//>`;
 }
@@ -110,6 +110,7 @@ export default function Reports({ params, user }) {
   const options = readReport(params);
   const { period, filters, query, limit } = options;
   const result = useLoad((signal) => get("/v1/reports", { ...query, limit }, { signal }), [JSON.stringify(query), limit]);
+  const chart = useChart({ period, filters, by: options.by, compared: Boolean(options.comparedWith) });
   const actions = html`
     <${Button} icon="download" onClick=${() => exportReport(query, "csv")}>Export CSV<//>
     <${Button} icon="download" onClick=${() => exportReport(query, "xlsx")}>Export Excel<//>`;
@@ -128,7 +129,7 @@ export default function Reports({ params, user }) {
         ${report.rows.length === 0 && !report.previous?.clicks
           ? html`<${Card}><${Empty} title="No data for this period.">${hint}<//><//>`
           : html`
-            <${ChartCard} report=${report} options=${options} params=${params} />
+            <${ChartCard} report=${report} chart=${chart} options=${options} params=${params} />
             <${TableCard} report=${report} options=${options} params=${params} user=${user} />`}`}
       <//>
     <//>`;
