@@ -162,6 +162,7 @@ func SumRows(rows []Row) Row {
 
 // Merge combines the results of several nodes, and returns the rows in no particular order along
 // with their total. The results must come from [Engine.Report], [ParseResult] or [ResultOfCosts].
+// They must not be used afterwards, because Merge reuses their memory instead of copying the visitors.
 func Merge(results []*Result) (rows []Row, total Row) {
 	all, merged := &rowTally{}, map[rowKey]*rowTally{}
 	add := func(sum *rowTally, row *resultRow, sample int) *rowTally {
@@ -172,11 +173,8 @@ func Merge(results []*Result) (rows []Row, total Row) {
 		if t.sample = sample; sum == nil {
 			return t
 		}
-		// Merge into a new rowTally to avoid modifying the counts in results.
-		combined := &rowTally{}
-		combined.merge(sum)
-		combined.merge(t)
-		return combined
+		sum.merge(t)
+		return sum
 	}
 	for _, s := range results {
 		all = add(all, &s.Total, s.Sample)

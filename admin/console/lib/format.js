@@ -3,6 +3,17 @@
 const missing = "–";
 const integer = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
+const formats = new Map();
+
+// formatOf returns a cached Intl format. Creating one for each cell of a table would take longer than rendering the table.
+function formatOf(kind, locale, options) {
+  const key = JSON.stringify([kind, locale, options]);
+  if (!formats.has(key)) formats.set(key, new Intl[kind](locale, options));
+  return formats.get(key);
+}
+
+const formatDate = (date, options) => (Number.isNaN(date.getTime()) ? missing : formatOf("DateTimeFormat", "en-GB", options).format(date));
+
 /** timeZone is the name of the browser's time zone. */
 export const timeZone = Intl.DateTimeFormat().resolvedOptions().timeZone || "UTC";
 
@@ -13,11 +24,13 @@ export const count = (n) => (n === undefined || n === null ? missing : integer.f
 export const plural = (n, noun, nouns = `${noun}s`) => `${count(n)} ${n === 1 ? noun : nouns}`;
 
 /** percent formats a ratio, such as 0.0312, as "3.1%". */
-export const percent = (ratio, digits = 1) =>
-  ratio === undefined || ratio === null ? missing : Number(ratio).toLocaleString("en", { style: "percent", minimumFractionDigits: digits, maximumFractionDigits: digits });
+export function percent(ratio, digits = 1) {
+  if (ratio === undefined || ratio === null) return missing;
+  return formatOf("NumberFormat", "en", { style: "percent", minimumFractionDigits: digits, maximumFractionDigits: digits }).format(Number(ratio));
+}
 
 function minorDigits(currency) {
-  return /^[A-Z]{3}$/.test(currency) ? new Intl.NumberFormat("en", { style: "currency", currency }).resolvedOptions().minimumFractionDigits : 2;
+  return /^[A-Z]{3}$/.test(currency) ? formatOf("NumberFormat", "en", { style: "currency", currency }).resolvedOptions().minimumFractionDigits : 2;
 }
 
 /** amount formats a decimal string with its currency, such as "1,234.50 USD". It never rounds. */
@@ -36,11 +49,11 @@ export function day(time, options = {}) {
   if (!time) return missing;
   const date = new Date(time);
   const year = date.getFullYear() === new Date().getFullYear() ? undefined : "numeric";
-  return date.toLocaleDateString("en-GB", { day: "numeric", month: "short", year, ...options }).replace(",", "");
+  return formatDate(date, { day: "numeric", month: "short", year, ...options }).replace(",", "");
 }
 
 /** clock formats the time of day, such as "07:40". */
-export const clock = (time, options = {}) => (time ? new Date(time).toLocaleTimeString("en-GB", { hour: "2-digit", minute: "2-digit", ...options }) : missing);
+export const clock = (time, options = {}) => (time ? formatDate(new Date(time), { hour: "2-digit", minute: "2-digit", ...options }) : missing);
 
 /** dateTime formats a time, such as "24 Dec 07:40". */
 export const dateTime = (time, options) => (time ? `${day(time, options)} ${clock(time, options)}` : missing);
