@@ -111,7 +111,7 @@ func (s *settings) measureConsole(w *workload, links, conversions int) (column [
 	if len(ledger.Conversions) == 0 {
 		return nil, errors.New("the ledger is empty")
 	}
-	browser, err := startChromium(startProcessGroup, filepath.Join(s.dir, fmt.Sprint("profile-", conversions)), "--window-size=1280,900", "--disable-back-forward-cache")
+	browser, err := startChromium(startProcessGroup, filepath.Join(s.dir, fmt.Sprint("profile-", conversions)), "--window-size=1280,900")
 	if err != nil {
 		return nil, err
 	}
@@ -126,14 +126,14 @@ func (s *settings) measureConsole(w *workload, links, conversions int) (column [
 			token = invitation.Token
 		}
 		if token != signedIn {
-			if _, err := loadConsole(browser, console+"#invite="+url.QueryEscape(token)); err != nil {
+			if _, err := loadConsole(browser, console, "#invite="+url.QueryEscape(token)); err != nil {
 				return nil, fmt.Errorf("sign in: %w", err)
 			}
 			signedIn = token
 		}
 		seconds := make([]float64, 1+s.rounds)
 		for i := range seconds {
-			if seconds[i], err = loadConsole(browser, console+"#/"+page.address); err != nil {
+			if seconds[i], err = loadConsole(browser, console, "#/"+page.address); err != nil {
 				return nil, fmt.Errorf("%s: %w", page.title, err)
 			}
 		}
@@ -197,16 +197,18 @@ const waitForPage = `new Promise((resolve, reject) => {
 })`
 
 // loadConsole opens a page of the console in a new document, and returns how many seconds that took. It
-// fails if the page shows an error.
-func loadConsole(c *chromium, address string) (seconds float64, err error) {
+// fails if the page shows an error. The preceding document has the same origin, as it does for a reload, so
+// that the time doesn't include starting another process of the browser.
+func loadConsole(c *chromium, console, fragment string) (seconds float64, err error) {
 	c.events = nil
 	var result struct {
 		Result           struct{ Value json.RawMessage }
 		ExceptionDetails json.RawMessage
 	}
 	if err := errors.Join(c.replies.SetReadDeadline(time.Now().Add(chromiumTimeout)),
-		c.call("Page.navigate", map[string]any{"url": "about:blank"}, new(struct{})),
-		c.call("Page.navigate", map[string]any{"url": address}, new(struct{})),
+		c.call("Page.navigate", map[string]any{"url": console + "readyz"}, new(struct{})),
+		c.call("Runtime.evaluate", map[string]any{"expression": "new Promise((resolve) => requestIdleCallback(resolve))", "awaitPromise": true}, new(struct{})),
+		c.call("Page.navigate", map[string]any{"url": console + fragment}, new(struct{})),
 		c.call("Runtime.evaluate", map[string]any{"expression": waitForPage, "awaitPromise": true}, &result)); err != nil {
 		return 0, err
 	}
