@@ -2124,6 +2124,7 @@ paths:
       tags: [node]
       operationId: getConsoleFile
       summary: The console's files
+      description: The console's pages load them from below `/console/@VERSION/`, where browsers may cache them for good.
       security: []
       responses:
         '200': {description: A file, content: {text/javascript: {schema: {type: string}}, text/css: {schema: {type: string}}, image/svg+xml: {schema: {type: string}}}}
