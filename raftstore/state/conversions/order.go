@@ -137,8 +137,7 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 	v := r.entryVersion()
 	if v.Rejection = r.Rejection; prev != nil {
 		current := e.Current()
-		rejectedByHand := current.Source == SourceManual && current.Status == Rejected
-		if r.Repeated || !current.Withdrawn && (current.Equal(&v.Version) || rejectedByHand) {
+		if r.Repeated || !current.Withdrawn && (current.Equal(&v.Version) || current.rejectedByHand()) {
 			// A refunded order may be canceled afterwards, which is no new version.
 			if current.Source == SourceStore && current.state() == Rejected && v.Status == Rejected && current.Rejection != v.Rejection {
 				current.Rejection, edited = v.Rejection, true
@@ -153,6 +152,14 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 		}
 	}
 	return e, true, t.addVersion(&r.Conversion, v, prev, old, e)
+}
+
+func (v *EntryVersion) rejectedByHand() bool { return v.Source == SourceManual && v.Status == Rejected }
+
+// RejectedByHand reports whether a person has rejected the given conversion.
+func (t *OrderTx) RejectedByHand(clickID, txID string) (bool, error) {
+	prev, _, e, err := t.edit(&Conversion{ClickID: clickID, TxID: txID})
+	return err == nil && prev != nil && e.Current().rejectedByHand(), err
 }
 
 // Withdraw takes back the conversion of an order that turned out to belong to another click, or to

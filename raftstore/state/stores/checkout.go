@@ -58,8 +58,7 @@ func (m *merger) invoiceOf(paymentID string) (string, error) {
 }
 
 // deduplicate returns the order under which the purchase of o is booked. If several orders describe the
-// purchase, that order gets the invoice's amounts and the best credit, and the others are withdrawn. It
-// prefers an order that is booked already, so that sinks and partners see as few changes as possible.
+// purchase, that order gets the invoice's amounts and the best credit, and the others are withdrawn.
 func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 	orders, err := m.purchase(id, o)
 	if len(orders) < 2 || err != nil {
@@ -70,17 +69,21 @@ func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 		merged.own.merge(&orders[1+i].own)
 		merged.placed = earlier(merged.placed, orders[1+i].placed)
 	}
-	keep := slices.IndexFunc(orders, func(o namedOrder) bool { return o.clickID != "" && o.clickID == merged.credit().Click.ID })
-	if keep < 0 {
-		keep = max(slices.IndexFunc(orders, func(o namedOrder) bool { return o.clickID != "" }), 0)
+	keep, err := m.orderToKeep(orders, merged.credit().Click.ID)
+	if err != nil {
+		return namedOrder{}, err
 	}
+	// The credit keeps the invoice from expiring before the order that is booked for it.
+	orders[0].own, orders[0].placed = merged.own, merged.placed
 	for i := range orders {
 		other := &orders[i]
-		if i == keep || other.clickID == "" {
+		if i == keep {
 			continue
 		}
-		if err := m.withdraw(&other.order); err != nil {
-			return namedOrder{}, err
+		if other.clickID != "" {
+			if err := m.withdraw(&other.order); err != nil {
+				return namedOrder{}, err
+			}
 		}
 		if err := m.put(m.key(keyOrder, other.id), &other.order); err != nil {
 			return namedOrder{}, err
@@ -89,6 +92,32 @@ func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 	kept := &orders[keep]
 	merged.clickID, merged.txID, merged.booked = kept.clickID, kept.txID, kept.booked
 	return namedOrder{kept.id, merged}, nil
+}
+
+// orderToKeep returns the index of the order under which a purchase with the given click is booked. It prefers
+// an order that is booked already, so that sinks and partners see as few changes as possible. If a person has
+// rejected one of two conversions, that was the duplicate, so it prefers the other.
+func (m *merger) orderToKeep(orders []namedOrder, clickID string) (keep int, err error) {
+	const unbooked, rejected, otherClick, sameClick = 0, 1, 2, 3
+	best := unbooked
+	for i, o := range orders {
+		if o.clickID == "" {
+			continue
+		}
+		rank := otherClick
+		switch byHand, err := m.ledger.RejectedByHand(o.clickID, o.txID); {
+		case err != nil:
+			return 0, err
+		case byHand:
+			rank = rejected
+		case o.clickID == clickID:
+			rank = sameClick
+		}
+		if rank > best {
+			keep, best = i, rank
+		}
+	}
+	return keep, nil
 }
 
 // withdraw takes back the conversion that was booked for o.

@@ -103,6 +103,16 @@ func (f *fixture) wantOutcome(want Outcome, u Update) {
 	}
 }
 
+// correct changes an order of the click c1 by hand.
+func (f *fixture) correct(order string, status conversions.Status, payout money.Amount) {
+	f.t.Helper()
+	c := conversions.Conversion{ClickID: "c1", Clicked: start, TxID: order, Status: status, Payout: payout, Currency: "USD", Reported: start}
+	c.Source = conversions.SourceManual
+	if _, err := f.Propose(f.t.Context(), conversions.Book{Convert: conversions.Convert{By: "a", Items: []conversions.Conversion{c}}}); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
 // wantLedger compares the conversions with want.
 func (f *fixture) wantLedger(want ...string) {
 	f.t.Helper()
@@ -276,8 +286,22 @@ func TestPaymentOfACheckoutAndAnInvoiceCountsOnce(t *testing.T) {
 	f := newFixture(t)
 	f.book(sale("p1", 0, "40.00", click("c1", "mia"), paidBy("p1")), sale("p2", 0, "60.00", click("c1", "mia"), paidBy("p2")))
 	f.book(Update{Order: "in", Payment: Payment{ID: "p1"}}, Update{Order: "in", Payment: Payment{ID: "p2"}}, sale("in", 0, "100.00", version(2, conversions.Sale)))
+	f.now = start.Add(minRetention + day)
+	if err := f.registry.PruneOrders(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	f.wantOutcome(Booked, refund("p2", "60.00"))
 	f.wantLedger("p1 sale 50.00 c1 mia")
+}
+
+func TestPurchaseOutlastsTheRejectionOfItsDuplicate(t *testing.T) {
+	for rejected, kept := range map[string]string{"in": "pi", "pi": "in"} {
+		f := newFixture(t)
+		f.book(sale("pi", 0, "100.00", paidBy("pi"), click("c1", "mia")), sale("in", 0, "100.00", click("c1", "mia")))
+		f.correct(rejected, conversions.Rejected, "0")
+		f.book(Update{Order: "in", Payment: Payment{ID: "pi"}})
+		f.wantLedger(kept + " sale 100.00 c1 mia")
+	}
 }
 
 func TestRejectedOrdersKeepTheirReasonAndAmount(t *testing.T) {
@@ -307,17 +331,10 @@ func TestRejectedOrdersKeepTheirReasonAndAmount(t *testing.T) {
 
 func TestCorrectionsByHandOutlastEvents(t *testing.T) {
 	f := newFixture(t)
-	correct := func(order string, status conversions.Status, payout money.Amount) {
-		c := conversions.Conversion{ClickID: "c1", Clicked: start, TxID: order, Status: status, Payout: payout, Currency: "USD", Reported: start}
-		c.Source = conversions.SourceManual
-		if _, err := f.Propose(t.Context(), conversions.Book{Convert: conversions.Convert{By: "a", Items: []conversions.Conversion{c}}}); err != nil {
-			t.Fatal(err)
-		}
-	}
 	a, b := sale("a", 0, "100.00", click("c1", "mia"), paidBy("pa")), sale("b", 0, "100.00", click("c1", "mia"), paidBy("pb"))
 	f.book(a, b)
-	correct("a", conversions.Sale, "90.00")
-	correct("b", conversions.Rejected, "0")
+	f.correct("a", conversions.Sale, "90.00")
+	f.correct("b", conversions.Rejected, "0")
 	f.wantOutcome(Overridden, a)
 	f.wantOutcome(Overridden, refund("pb", "30.00"))
 	f.wantLedger("a sale 90.00 c1 mia", "b rejected 0 c1 mia")
