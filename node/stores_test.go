@@ -171,7 +171,10 @@ func TestStoreOrdersReachTheLedgerReportsAndPartners(t *testing.T) {
 			t.Errorf("the report by %s lacks the total: %s", by, got)
 		}
 	}
-	// The two clicks have also led to a sale by hand each. Bob has no click, and W-3 is his coupon's alone.
+	// The two clicks have also led to a sale by hand each. Bob has no click. W-3 has his coupon and no click.
+	a.WaitFor("the clicks of the sales by hand", func() bool {
+		return !strings.Contains(a.Call(200, "GET", "/v1/reports?by=referrer", ""), "(unknown)")
+	})
 	for query, want := range map[string]string{
 		"by=referrer":                        "(coupon) 1 1 0, (none) 4 1 4, total 5 2 4 rate 2 epc 100.00",
 		"by=link":                            "(coupon) 1 1 0, ad 2 1 2, mia 2 0 2, total 5 2 4 rate 2 epc 100.00",

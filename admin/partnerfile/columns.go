@@ -124,7 +124,8 @@ func findColumns(names []string, o *Options, guesses map[string]int) map[string]
 }
 
 // guessColumns returns the fields of the cells in a row of data, or nil if the row may be a header row.
-// The first text is taken for the name, and the second for the coupon.
+// The first text is taken for the name, and the second for the coupon. A text with an @ after its first
+// character is an email address if it follows the name.
 func guessColumns(cells []string) map[string]int {
 	guesses, texts := map[string]int{}, []string{"name", "coupon"}
 	for i, text := range cells {

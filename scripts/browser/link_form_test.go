@@ -74,8 +74,11 @@ func TestCreateAndEditLink(t *testing.T) {
 	p.click("Edit")
 	p.fill("Note", "Mine")
 	p.click("Remove rule 1")
-	p.click("Reports")
-	p.click("Keep editing")
+	for _, leave := range []string{"Reports", "Sign out"} {
+		p.click(leave)
+		p.click("Keep editing")
+		p.waitGone("Discard unsaved changes?")
+	}
 	p.waitFor(`location.hash.includes("edit=1")`)
 	n.call("PATCH", "/v1/links/hats", `{"target":"https://shop.example/theirs","note":"Theirs"}`)
 	p.click("Save")

@@ -3,6 +3,8 @@ import { href, navigate } from "../lib/router.js";
 import { signOut } from "../lib/session.js";
 import { mayOpen, pages } from "../pages.js";
 import { Button } from "../ui/button.js";
+import { confirmDiscard } from "../ui/dialog.js";
+import { hasUnsavedEdits } from "../ui/form.js";
 import { Icon } from "../ui/icon.js";
 import { HealthIndicator } from "./health.js";
 
@@ -10,6 +12,7 @@ import { HealthIndicator } from "./health.js";
 export const Brand = () => html`<span class="brand"><img src="console/icon.svg" alt="" width="22" height="22" />Turnout</span>`;
 
 async function leave() {
+  if (hasUnsavedEdits(document) && !(await confirmDiscard())) return;
   await signOut();
   navigate(href(""), { replace: true }); // The next user may not be allowed to open this page.
 }

@@ -77,15 +77,23 @@ func (l ledgerView) buildBlock(dst []byte, s span, columns []string) (_ []byte, 
 	return b.append(dst), s.to, nil
 }
 
+// isAfterBlocks reports whether all positions of the entry with the given ID follow the last block.
+func (l *ledgerTx) isAfterBlocks(id EntryID) bool {
+	first := newPosition(id.micros(), id)
+	if l.unpackedFrom != (position{}) && !first.before(l.unpackedFrom) {
+		return true
+	}
+	if _, value := l.blockAfter(first); value != nil {
+		return false
+	}
+	l.unpackedFrom = first
+	return true
+}
+
 // dropStaleBlocks deletes the blocks that will be out of date once the entry with the given ID has been
 // replaced with body. body is nil if the entry is about to be deleted.
 func (l *ledgerTx) dropStaleBlocks(id EntryID, body []byte) (err error) {
-	first := newPosition(id.micros(), id)
-	if l.unpackedFrom != (position{}) && !first.before(l.unpackedFrom) {
-		return nil
-	}
-	if _, value := l.blockAfter(first); value == nil {
-		l.unpackedFrom = first
+	if l.isAfterBlocks(id) {
 		return nil
 	}
 	var old, e packedEntry

@@ -92,7 +92,7 @@ func (s *Conversions) sumBlocks(ctx context.Context, f Filter, totals *Totals) (
 // a new entry, and e is nil for a deleted one.
 func (l *ledgerTx) countRewrite(old, e *Entry) error {
 	switch {
-	case old == nil && len(e.Versions) == 1:
+	case old == nil && len(e.Versions) == 1 && l.isAfterBlocks(e.ID): // Otherwise, the sum may see only its next version.
 		return nil
 	case old == nil || len(old.Versions) > 1:
 	case e == nil || len(e.Versions) == 1, len(e.Versions) == 2 && sameFirstPostings(old, e):

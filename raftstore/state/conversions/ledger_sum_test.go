@@ -124,20 +124,28 @@ func TestTotalsSkipBlocksWithoutTheirColumns(t *testing.T) {
 }
 
 func TestTotalsAreConsistentIfAnEntryChangesDuringTheSum(t *testing.T) {
-	s := newLedger(t)
-	s.bookAttributed(t, 10, 0)
-	lead := version(ledgerSale(99, 1), Lead, "10", 0)
-	s.book(t, lead, version(lead, Sale, "12", 2))
-	s.pack(t, 3)
-	// Links is first called between the blocks with the lead and with its approval.
-	attribute := sync.OnceFunc(func() {
-		s.attribute(t, Lookup{ID: s.entryOf(t, lead).ID, Attribution: Attribution{Click: ClickKnown, Partner: "acme"}})
-	})
-	sum, err := s.SumConversions(t.Context(), Filter{NoPartner: true, Links: func(uint64) bool {
-		attribute()
-		return true
-	}})
-	if err != nil || sum.Count(Lead) != 0 || sum.Count(Sale) != 10 {
-		t.Errorf("there are %d leads and %d sales without a partner, and error %v; want 10 sales", sum.Count(Lead), sum.Count(Sale), err)
+	lead, late := version(ledgerSale(98, 1), Lead, "10", 0), version(ledgerSale(99, 1), Lead, "10", 0)
+	for name, tt := range map[string]struct {
+		change func(*testConversions)
+		sales  int64
+	}{
+		"an approved lead gets a partner": {func(s *testConversions) {
+			s.attribute(t, Lookup{ID: s.entryOf(t, lead).ID, Attribution: Attribution{Click: ClickKnown, Partner: "acme"}})
+		}, 10},
+		"an earlier lead arrives and is approved": {func(s *testConversions) { s.book(t, late, version(late, Sale, "12", 2)) }, 12},
+	} {
+		s := newLedger(t)
+		s.bookAttributed(t, 10, 0)
+		s.book(t, lead, version(lead, Sale, "12", 2))
+		s.pack(t, 3)
+		// Links is first called between the blocks with the leads and with their approvals.
+		change := sync.OnceFunc(func() { tt.change(s) })
+		sum, err := s.SumConversions(t.Context(), Filter{NoPartner: true, Links: func(uint64) bool {
+			change()
+			return true
+		}})
+		if err != nil || sum.Count(Lead) != 0 || sum.Count(Sale) != tt.sales {
+			t.Errorf("%s: there are %d leads and %d sales without a partner, and error %v; want %d sales", name, sum.Count(Lead), sum.Count(Sale), err, tt.sales)
+		}
 	}
 }
