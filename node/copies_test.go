@@ -50,6 +50,20 @@ func waitProtected(n *inprocess.Node, nodes ...string) {
 	})
 }
 
+// stopWithCompleteCopy stops n after it has brought its copy up to date. A stopping node waits only briefly
+// for that, which may not be enough on a busy machine, so it starts n again until an attempt succeeds.
+func stopWithCompleteCopy(n *inprocess.Node) {
+	n.T.Helper()
+	n.WaitFor("a shutdown with a complete copy", func() bool {
+		if strings.Contains(n.StopAndReadLog(), "the copy has all clicks") {
+			return true
+		}
+		n = turnout.StartIn(n.T, n.Dir, "--cluster", n.Cluster)
+		n.WaitCluster("healthy nodes", inprocess.Healthy)
+		return false
+	})
+}
+
 // A clickReport is a report by sub1.
 type clickReport struct {
 	Rows []struct {
@@ -119,7 +133,7 @@ func TestCopyStandsInForANodeAndIsTakenOver(t *testing.T) {
 	ids := clickFrom(c, 5)
 	const all = "a:2 b:3 c:5"
 
-	c.Stop()
+	stopWithCompleteCopy(c)
 	for _, n := range []*inprocess.Node{a, b} {
 		waitClicks(n, all, 0)
 		var stats api.LinkStats
@@ -144,7 +158,7 @@ func TestCopyStandsInForANodeAndIsTakenOver(t *testing.T) {
 		waitClicks(n, "a:2 b:3 c:6", 0)
 	}
 
-	c.Stop()
+	stopWithCompleteCopy(c)
 	a.Call(204, "DELETE", "/v1/cluster/nodes/c", "")
 	waitProtected(a, "a", "b", "c")
 	for i, n := range []*inprocess.Node{a, b} {

@@ -144,12 +144,12 @@ const finalSyncTimeout = 500 * time.Millisecond
 // waits for Run to return. This node must have stopped logging clicks.
 func (m *Manager) Stop(ctx context.Context) error {
 	m.stopping.Store(true)
-	if d, _ := m.o.Store.Dataset(m.ownID()); d.Holder != "" && !m.Unreachable(d.Holder) {
-		syncCtx, cancel := context.WithTimeout(ctx, finalSyncTimeout)
-		if _, err := m.syncCopy(syncCtx, d); err != nil {
+	if d, _ := m.o.Store.Dataset(m.ownID()); d.Holder != "" {
+		if err := m.finalSync(ctx, d); err != nil {
 			m.o.Logger.Info("the last clicks will be copied after the next start", "to", d.Holder, "error", err)
+		} else {
+			m.o.Logger.Info("the copy has all clicks", "on", d.Holder)
 		}
-		cancel()
 	}
 	m.cancel()
 	select {
@@ -158,6 +158,19 @@ func (m *Manager) Stop(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+func (m *Manager) finalSync(ctx context.Context, d datasets.Dataset) error {
+	if m.Unreachable(d.Holder) {
+		return errSilent
+	}
+	ctx, cancel := context.WithTimeout(ctx, finalSyncTimeout)
+	defer cancel()
+	p, err := m.syncCopy(ctx, d)
+	if err == nil && !p.Stopped {
+		return errors.New("the click log has not been synced")
+	}
+	return err
 }
 
 // clockTrustDelay is how long after a start no data is deleted because of its age. The clock may be

@@ -62,6 +62,8 @@ type Node struct {
 	T    *testing.T
 	Dir  string // data directory
 	Stop func() // shuts the node down gracefully; may be called more than once
+	// StopAndReadLog calls Stop, and returns everything that the node has logged.
+	StopAndReadLog func() string
 
 	ID, Listen, Admin, Cluster string // from the node's "ready" log line
 }
@@ -121,6 +123,10 @@ func (p Program) StartIn(t *testing.T, dir string, more ...string) *Node {
 		t.Fatalf("the node did not start:\n%s", log.String())
 	}
 	n.T, n.Dir, n.Stop = t, dir, stop
+	n.StopAndReadLog = func() string {
+		stop()
+		return log.String()
+	}
 	return n
 }
 
