@@ -28,7 +28,7 @@ const consoleCSP = "default-src 'none'; script-src 'self'; style-src 'self'; img
 
 // console serves the console's page and static files.
 func (s *Server) console(w *response, r *request) error {
-	// Only the current version may be cached, because it is the only one that this node can serve.
+	// A request for another version gets the current file, so that response must not be cached for good.
 	file, versioned := strings.CutPrefix(r.param, consoleVersion()+"/")
 	if !versioned && strings.HasPrefix(file, "@") {
 		_, file, _ = strings.Cut(file, "/")

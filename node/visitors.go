@@ -54,7 +54,7 @@ func (n *Node) openGeoDatabases() (err error) {
 }
 
 // missingGeoFields returns the geographic fields that this node can't determine. The result maps each
-// field to advice on how to provide it, which is also read by users who don't run the node.
+// field to instructions for providing it. The console shows them, so they must make sense without a shell.
 func (n *Node) missingGeoFields() map[string]string {
 	remedy := "an admin can choose a database with %s in the settings"
 	if n.options.GeoIP != "" {

@@ -44,7 +44,7 @@ func (o *Outline) Read(b []byte) error {
 	for rest := b[1:]; len(rest) > 0; {
 		id := rest[0] // All field numbers take one byte.
 		var value []byte
-		if len(rest) > 1 && rest[1] < 0x80 && int(rest[1]) <= len(rest)-2 { // So do most lengths.
+		if len(rest) > 1 && rest[1] < 0x80 && int(rest[1]) <= len(rest)-2 { // Most lengths take one byte too.
 			value, rest = rest[2:][:rest[1]], rest[2:][rest[1]:]
 		} else {
 			value, rest = cutBytes(rest[1:])

@@ -327,8 +327,8 @@ func (t totals) String() string {
 	return strings.Join(parts, " and ")
 }
 
-// aboutSources returns a message whose first verb stands for the word "source". The summary has
-// "ad account" instead, as the console does.
+// aboutSources formats a message with the word "source" as its first argument. The summary has
+// "ad account" instead, which is the console's term.
 func aboutSources(format string, args ...any) *advice.Message {
 	return advice.Newf(format, append([]any{"source"}, args...)...).WithSummary(format, append([]any{"ad account"}, args...)...)
 }

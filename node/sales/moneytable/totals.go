@@ -386,5 +386,5 @@ func (y *tally) checkHiddenTotals() error {
 		Offer(advice.Set("total_label", suspect.label), ignoreTotals))
 }
 
-// ignoreTotals is the choice to import the rows whatever the totals say.
+// ignoreTotals is the choice to import the rows even if they don't add up to the file's totals.
 var ignoreTotals = advice.Set("ignore_totals", "true")

@@ -29,7 +29,8 @@ var reasonNames = [...]string{"", "refunded", "canceled", "payment_failed", "dis
 
 func (r Reason) String() string { return reasonNames[r] }
 
-// ParseReason returns the reason with the given name, if it is one that a person can give.
+// ParseReason returns the reason with the given name. It refuses "manual" and "declined", which are derived
+// from the source of a rejection.
 func ParseReason(name string) (Reason, error) {
 	choices := reasonNames[1:ReasonManual]
 	if i := slices.Index(choices, name); i >= 0 {
