@@ -120,7 +120,8 @@ func TestReportsFilterSortAndExport(t *testing.T) {
 	p.click("Link")
 	p.click("v1.2/hats 1 click")
 	p.wantColumn("Report", "Link", "v1.2/hats", "Total")
-	p.click("Export CSV")
+	p.click("Export")
+	p.click("CSV")
 	if file := p.download(); !strings.HasPrefix(file.Name, "report-link-") || !strings.Contains(string(file.Content), "\nv1.2/hats,1,") {
 		t.Errorf("%s isn't the filtered report:\n%s", file.Name, file.Content)
 	}

@@ -15,11 +15,14 @@ function Heading({ column, sort, onSort }) {
 }
 
 /**
- * Table shows rows. Each column is { title, cell(row), class, sortKey, hideTitle }; columns that are false are skipped. The class is
+ * Table shows rows. Each column is { title, cell(row), class, sortKey, hideTitle, phone }; columns that are false are skipped. The class is
  * "number", "nowrap" or "actions".
  *
- * On a phone, each row becomes a small card with its first cell as the heading. With scroll, the table scrolls sideways instead, which
- * suits many numbers. total is a row for the footer, and empty replaces a table without rows. sort is { key, descending }. selection is
+ * On a phone, the first cell is the heading of its row, and the others follow below it in small print, each after its title. A column's phone
+ * changes that: "end" puts it at the end of the heading's line, "untitled" omits the title, and "hidden" omits the column. With scroll, the table
+ * scrolls sideways instead, which suits many numbers.
+ *
+ * total is a row for the footer, and empty replaces a table without rows. sort is { key, descending }. selection is
  * { keys, onChange, describe(row) }, where keys is a Set of the selected rows' keys.
  */
 export function Table({ label, columns: all, rows, rowKey = (row, i) => i, total, empty, scroll, sort, onSort, selection }) {
@@ -29,7 +32,8 @@ export function Table({ label, columns: all, rows, rowKey = (row, i) => i, total
   const select = (changed, on) => selection.onChange(new Set(on ? [...selection.keys, ...changed] : [...selection.keys].filter((key) => !changed.includes(key))));
   const checkbox = (name, own) => html`
     <input type="checkbox" aria-label=${name} checked=${own.every((key) => selection.keys.has(key))} onChange=${(event) => select(own, event.target.checked)} />`;
-  const cells = (row) => columns.map((column) => html`<td class=${column.class} data-title=${column.hideTitle ? undefined : column.title}>${column.cell(row)}</td>`);
+  const cells = (row) => columns.map((column) => html`
+    <td class=${column.class} data-phone=${column.phone} data-title=${column.hideTitle || column.phone ? undefined : column.title}>${column.cell(row)}</td>`);
   return html`
     <div class="table-frame" tabindex=${scroll ? 0 : undefined} role=${scroll ? "region" : undefined} aria-label=${scroll ? label : undefined}>
       <table class=${scroll ? undefined : "stacking"} aria-label=${label}>

@@ -70,11 +70,11 @@ function listColumns(links, report, user) {
   const figure = (title, render) => user.can.readReports && { title, class: "number", cell: (link) => (report ? render(rows.get(linkName(link))) : "") };
   return [
     { title: "Link", class: "link-column", cell: (link) => html`<${LinkCell} link=${link} user=${user} />` },
-    links.some((link) => link.tags.length > 0) && { title: "Tags", cell: (link) => link.tags.length > 0 && html`<${Tags} tags=${link.tags} />` },
+    links.some((link) => link.tags.length > 0) && { title: "Tags", phone: "hidden", cell: (link) => link.tags.length > 0 && html`<${Tags} tags=${link.tags} />` },
     figure("Clicks", (row) => count(row?.clicks ?? 0)),
     figure("Sales", (row) => count(row?.sales ?? 0)),
     figure("Revenue", (row) => html`<${Money} amounts=${row?.revenue} />`),
-    { title: "Actions", hideTitle: true, class: "actions", cell: (link) => html`<${LinkActions} link=${link} user=${user} />` },
+    { title: "Actions", hideTitle: true, class: "actions", phone: "end", cell: (link) => html`<${LinkActions} link=${link} user=${user} />` },
   ];
 }
 

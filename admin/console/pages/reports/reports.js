@@ -5,6 +5,7 @@ import { html } from "../../lib/preact.js";
 import { setParams } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
 import { CheckboxField, SelectField } from "../../ui/form.js";
+import { ExportMenu } from "../../ui/menu.js";
 import { Card, Empty, Loaded, Page } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
 import { toast } from "../../ui/toast.js";
@@ -111,9 +112,7 @@ export default function Reports({ params, user }) {
   const { period, filters, query, limit } = options;
   const result = useLoad((signal) => get("/v1/reports", { ...query, limit }, { signal }), [JSON.stringify(query), limit]);
   const chart = useChart({ period, filters, by: options.by, compared: Boolean(options.comparedWith) });
-  const actions = html`
-    <${Button} icon="download" onClick=${() => exportReport(query, "csv")}>Export CSV<//>
-    <${Button} icon="download" onClick=${() => exportReport(query, "xlsx")}>Export Excel<//>`;
+  const actions = html`<${ExportMenu} action=${(format) => ({ run: () => exportReport(query, format) })} />`;
   const hint = Object.values(filters).some(Boolean) ? "Try a longer period, or remove a filter." : "Try a longer period, or share a link to get clicks.";
   return html`
     <${Page} title="Reports" actions=${actions}>

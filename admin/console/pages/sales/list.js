@@ -6,7 +6,7 @@ import { href, navigate, setParams } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
 import { Chip } from "../../ui/chip.js";
 import { SelectField, TextField } from "../../ui/form.js";
-import { Icon } from "../../ui/icon.js";
+import { ExportMenu, Menu } from "../../ui/menu.js";
 import { Card, Empty, Loaded, Notice, Page, Stats } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
 import { pick } from "../../ui/pick-dialog.js";
@@ -18,6 +18,7 @@ import { orderName, saleHref, SalesTable } from "./table.js";
 import { SalesTabs } from "./tabs.js";
 
 const statusFilters = [["", "Any status"], ["sale", "Sales"], ["lead", "Leads"], ["rejected", "Refunded or rejected"], ["held", "Held for review"]];
+const imports = [{ label: "Sales", href: href("import-sales") }, { label: "Earnings without click IDs", href: href("import-earnings") }];
 const noPartner = { label: "No partner", params: { partner: "(none)" } };
 
 // readFilters returns the API's parameters for the filters in the address, apart from the period.
@@ -112,21 +113,16 @@ export default function Sales({ params, user }) {
     setRevision((n) => n + 1);
   };
   // A plain link lets the browser stream the file, which may have millions of rows.
-  const exportLink = (format, label) => html`
-    <a class="button" href=${basePath + url("/v1/conversions", { ...query, format })} download="sales.${format}" aria-label="Export as ${label}">
-      <${Icon} name="download" />${label}
-    </a>`;
+  const exportLink = (format) => ({ href: basePath + url("/v1/conversions", { ...query, format }), download: `sales.${format}` });
   const actions = html`
-    ${exportLink("csv", "CSV")}
-    ${exportLink("xlsx", "Excel")}
+    <${ExportMenu} action=${exportLink} />
     ${user.can.admin && html`
-      <${Button} icon="upload" href=${href("import-sales")}>Import<//>
-      <${Button} icon="upload" href=${href("import-earnings")}>Import earnings<//>
+      <${Menu} icon="upload" label="Import" items=${imports} />
       <${Button} kind="primary" icon="plus" onClick=${add}>Add a sale<//>`}`;
   const filtered = period.name !== "all" || Object.values(filters).some(Boolean);
   const empty = html`<${NoSales} filtered=${filtered} searching=${Boolean(filters.search)} user=${user} />`;
   return html`
-    <${Page} title="Sales" description="All sales and leads, newest first. Amounts are after refunds." actions=${actions}>
+    <${Page} title="Sales" actions=${actions}>
       <${SalesTabs} current="sales" />
       <${Attention} showsHeld=${filters.held} user=${user} />
       <${Card}><${Loaded} result=${totals}>${(page) => html`<${Totals} totals=${page.totals} />`}<//><//>

@@ -68,18 +68,19 @@ export const PartnerName = ({ name, user }) => (name && user.can.admin ? html`<a
 function columnsFor(sales, user) {
   const order = (sale) => (user.can.readClicks && !user.partner ? html`<a href=${saleHref(sale)}>${orderName(sale)}</a>` : orderName(sale));
   const commission = (sale) => html`<${Money} amounts=${sale.commission ? { [sale.commission_currency]: sale.commission } : null} />`;
+  const partner = (sale) => html`<${PartnerName} name=${sale.partner} user=${user} />`;
   const holds = (sale) => (sale.review === "pending" && !user.partner ? reviewReasons(sale).map(({ label }) => label) : []);
   const notes = (sale) => [explainStatus(sale), ...holds(sale)].filter(Boolean).map((text) => html`<div class="status-reason">${text}</div>`);
   const status = (sale) => html`<${SaleStatus} sale=${sale} />${notes(sale)}`;
   return [
     { title: "Order", cell: order },
-    { title: "Date", class: "nowrap", cell: (sale) => html`<${Time} value=${sale.time} />` },
-    { title: "Status", class: "nowrap", cell: status },
-    { title: "Link", cell: (sale) => html`<${SaleLink} sale=${sale} user=${user} />` },
-    !user.partner && sales.some((sale) => sale.partner) && { title: "Partner", cell: (sale) => html`<${PartnerName} name=${sale.partner} user=${user} />` },
+    { title: "Date", class: "nowrap", phone: "untitled", cell: (sale) => html`<${Time} value=${sale.time} />` },
+    { title: "Status", class: "nowrap", phone: "untitled", cell: status },
+    { title: "Link", phone: "hidden", cell: (sale) => html`<${SaleLink} sale=${sale} user=${user} />` },
+    !user.partner && sales.some((sale) => sale.partner) && { title: "Partner", phone: "untitled", cell: partner },
     !user.partner && { title: "Source", class: "sale-source", cell: (sale) => sale.store || sourceName(sale.source) },
-    { title: "Revenue", class: "number", cell: (sale) => html`<${Payout} sale=${sale} />` },
-    sales.some((sale) => sale.commission) && { title: "Commission", class: "number", cell: commission },
+    { title: "Revenue", class: "number", phone: "end", cell: (sale) => html`<${Payout} sale=${sale} />` },
+    sales.some((sale) => sale.commission) && { title: "Commission", class: "number", phone: user.partner ? undefined : "hidden", cell: commission },
   ].filter(Boolean);
 }
 

@@ -2,7 +2,7 @@ import { html } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { Tabs } from "../../ui/page.js";
 
-const tabs = [["sales", "Orders"], ["postbacks", "Received postbacks"]];
+const tabs = [["sales", "All sales"], ["postbacks", "Received postbacks"]];
 
 /** SalesTabs switches between the ledger and the postbacks. current is the name of the page. */
 export const SalesTabs = ({ current }) => html`
