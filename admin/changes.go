@@ -18,6 +18,8 @@ import (
 	"turnout/raftstore/state/history"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/costs"
+	"turnout/sales/state/mappings"
+	"turnout/sales/state/partners"
 	"turnout/sales/state/statements"
 )
 
@@ -65,15 +67,14 @@ func formatChangeID(id uint64) string {
 	return strconv.FormatUint(id, 10)
 }
 
-// describeChange converts c to its JSON form. The author's address is included only if admin is
-// true.
-func describeChange(c *raftstore.Change, admin bool) api.Change {
+// describeChange converts c to its JSON form. Only an admin gets the author's address.
+func describeChange(c *raftstore.Change, caller principal) api.Change {
 	it := api.Change{
 		ID: formatChangeID(c.ID), Time: c.Time, By: c.Author.Name, How: c.How,
 		What: "links", Count: c.Size() + uint64(len(c.Objects)), Created: c.Created, Updated: c.Updated, Deleted: c.Deleted,
 		Links: []api.LinkName{}, Undoes: formatChangeID(c.Undoes), UndoneBy: formatChangeID(c.UndoneBy),
 	}
-	if admin {
+	if caller.hasAnyScope(adminOnly) {
 		it.Address = c.Address
 	}
 	for _, key := range c.Links[:min(len(c.Links), maxChangeLinks)] {
@@ -95,7 +96,7 @@ func describeChange(c *raftstore.Change, admin bool) api.Change {
 			it.Before, it.After = withDefaultsFor(it.Before, o.After), withDefaultsFor(it.After, o.Before)
 		}
 		for _, o := range c.Objects[1:] {
-			if admin || slices.Contains(linkChanges, o.Kind) {
+			if caller.seesChanges(o.Kind) {
 				it.Others = append(it.Others, api.ChangedObject{What: o.Kind, Name: o.Name, Before: rawOrNull(o.Before), After: rawOrNull(o.After)})
 			}
 		}
@@ -128,8 +129,33 @@ func rawOrNull(b []byte) json.RawMessage {
 	return b
 }
 
-// linkChanges lists the kinds of changes that everyone who reads links can see. Only admins see the others.
+// linkChanges lists the kinds of changes that everyone who reads links can see.
 var linkChanges = []string{"link", "links", "settings", "domain"}
+
+// salesChanges lists the kinds of changes that the scope manage can see and undo.
+var salesChanges = []string{
+	partners.HistoryKind, mappings.Kind, costs.HistoryKind, costs.EarningsHistoryKind, statements.PaymentKind,
+	conversions.HistoryKind, conversions.CreditKind, conversions.ReviewKind, conversions.SaleKind,
+}
+
+// managesChanges reports whether p may make changes of a kind other than links.
+func (p principal) managesChanges(kind string) bool {
+	return p.hasAnyScope(adminOnly) || p.hasAnyScope(canManage) && slices.Contains(salesChanges, kind)
+}
+
+func (p principal) seesChanges(kind string) bool {
+	return slices.Contains(linkChanges, kind) || p.managesChanges(kind)
+}
+
+// mayUndo reports whether p has the scopes for everything that c has changed.
+func (p principal) mayUndo(c *history.Change) bool {
+	for _, o := range c.Objects {
+		if !p.managesChanges(o.Kind) {
+			return false
+		}
+	}
+	return p.hasAnyScope(canWriteLinks) && (c.Records.Kind == "" || p.managesChanges(c.Records.Kind))
+}
 
 // changeKinds returns the values of the parameter what.
 func changeKinds() []string {
@@ -188,10 +214,9 @@ func (s *Server) listChanges(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	admin := r.caller.hasAnyScope(adminOnly)
 	out := api.ChangePage{Changes: []api.Change{}}
 	for i := range page.Changes {
-		if it := describeChange(&page.Changes[i], admin); admin || slices.Contains(linkChanges, it.What) {
+		if it := describeChange(&page.Changes[i], r.caller); r.caller.seesChanges(it.What) {
 			it.CanUndo = s.canUndo(r, &page.Changes[i])
 			out.Changes = append(out.Changes, it)
 		}
@@ -204,8 +229,7 @@ func (s *Server) listChanges(w *response, r *request) error {
 
 // canUndo reports whether the caller of r can undo c, with force if necessary.
 func (s *Server) canUndo(r *request, c *raftstore.Change) bool {
-	linksOnly := len(c.Objects) == 0 && c.Records.Kind == ""
-	if c.UndoneBy != 0 || !r.caller.hasAnyScope(adminOnly) && !(linksOnly && r.caller.hasAnyScope(canWriteLinks)) {
+	if c.UndoneBy != 0 || !r.caller.mayUndo(&c.Change) {
 		return false
 	}
 	if len(c.Objects) == 0 || c.Size() > 0 {
@@ -237,6 +261,7 @@ func (s *Server) undoChange(w *response, r *request) error {
 		return api.NewProblem(api.KindBadParameter, "the id of a change is a number, as GET /v1/changes shows it").At("id", r.param)
 	}
 	o := raftstore.UndoOptions{
+		Allow:         r.caller.mayUndo,
 		LogOffset:     s.opts.Clicks.Last(),
 		CheckSettings: func(next *link.Settings) error { return s.prepareSettings(r.Context(), r, next) },
 	}
@@ -246,17 +271,14 @@ func (s *Server) undoChange(w *response, r *request) error {
 	if o.Force, err = r.bool("force"); err != nil {
 		return err
 	}
-	if !r.caller.hasAnyScope(adminOnly) {
-		o.LinksOnly = true
-	}
 	ctx, cancel := r.writeContext()
 	defer cancel()
 	u, err := s.opts.Store.Undo(ctx, id, o)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFound):
 		return api.NewProblem(api.KindNotFound, "change %s not found, or no longer kept", api.Clip(r.param)).At("id", r.param)
-	case errors.Is(err, raftstore.ErrNotLinks):
-		return api.NewProblem(api.KindForbidden, "the change is about settings, partners or money rather than links, which requires a token with the scope %s", api.ScopeAdmin)
+	case errors.Is(err, raftstore.ErrUndoDenied):
+		return api.NewProblem(api.KindForbidden, "the change is about more than links: partners and money require a token with the scope %s, and everything else the scope %s", api.ScopeManage, api.ScopeAdmin)
 	case errors.Is(err, costs.ErrFull):
 		return api.NewProblem(api.KindTooLarge, "%s; remove others first", err)
 	case err != nil:

@@ -572,7 +572,7 @@ paths:
       operationId: importConversions
       summary: Import leads and sales from a network's report
       description: |
-        Scope `admin`. The body is CSV or an Excel workbook. Columns can have the names that
+        Scope `manage`. The body is CSV or an Excel workbook. Columns can have the names that
         networks use in postbacks. A row needs a click ID, or an order number that was reported
         before. Known conversions are counted under `duplicates`, so you can safely send a file
         again, even after an error. The items and corrections of an order add up, and a missing
@@ -628,7 +628,7 @@ paths:
       operationId: importCosts
       summary: Import click costs from an ad platform's report
       description: |
-        Scope `admin`. The body is CSV or an Excel workbook. A row needs a day, an amount, and what
+        Scope `manage`. The body is CSV or an Excel workbook. A row needs a day, an amount, and what
         identifies the clicks: `link`, utm parameters or sub-IDs. Columns can have the names that ad
         platforms use. Rows for the same day and clicks add up, and a negative sum is a credit. The
         file replaces the costs of its source for its days. Without the parameter `source`,
@@ -690,7 +690,7 @@ paths:
       operationId: importEarnings
       summary: Import earnings from a report without click IDs
       description: |
-        Scope `admin`. The body is CSV or an Excel workbook, such as Amazon's earnings report. A row needs a
+        Scope `manage`. The body is CSV or an Excel workbook, such as Amazon's earnings report. A row needs a
         day, an amount, and a `link`, `tag` or `tracking_id`. A tracking ID belongs to what `assign` says, or
         else to the link or tag with its name. Rows for the same day add up, and rejected ones are skipped.
         The file replaces the earnings of its source from its first day to its last. Without the parameter
@@ -737,7 +737,7 @@ paths:
       operationId: importPartners
       summary: Create partners and their links from a spreadsheet
       description: |
-        Scope `admin`. The body is CSV or an Excel workbook of at most 8 MiB. A row has a name, and a
+        Scope `manage`. The body is CSV or an Excel workbook of at most 8 MiB. A row has a name, and a
         coupon or a destination URL or both. `Mia Berg` becomes the partner `mia-berg`, with the link
         `mia-berg`, which has that tag and passes on the click ID. If a row is invalid, nothing is
         created and the status is 422; a dry run lists all such rows. A row is invalid if other links
@@ -1112,7 +1112,7 @@ paths:
       tags: [tokens]
       operationId: listTokens
       summary: List tokens, without their secrets
-      description: Scope `admin`. Expired tokens are listed until they are deleted.
+      description: Scope `admin`, or `manage` for the tokens of partners. Expired tokens are listed until they are deleted.
       parameters:
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/consistent'}
@@ -1135,7 +1135,7 @@ paths:
       operationId: createToken
       summary: Create a token
       description: |
-        Scope `admin`. The response contains the token itself, which isn't stored and is never shown
+        Scope `admin`, or `manage` for the tokens of partners. The response contains the token itself, which isn't stored and is never shown
         again. It is valid on every node.
       requestBody:
         required: true
@@ -1192,7 +1192,7 @@ paths:
       tags: [tokens]
       operationId: deleteToken
       summary: Delete a token; it stops working immediately
-      description: Scope `admin`. A tail of clicks that was started with it also ends, before its next record.
+      description: Scope `admin`, or `manage` for the tokens of partners. A tail of clicks that was started with it also ends, before its next record.
       responses:
         '204': {$ref: '#/components/responses/Gone'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -2346,7 +2346,7 @@ paths:
       tags: [clicks]
       operationId: listMappings
       summary: List the saved mappings for imports of conversions, costs and earnings
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/consistent'}
@@ -2376,7 +2376,7 @@ paths:
       tags: [clicks]
       operationId: getMapping
       summary: Show a saved mapping
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/consistent'}
@@ -2389,7 +2389,7 @@ paths:
       operationId: putMapping
       summary: Save a mapping
       description: |
-        Scope `admin`. An import uses it with `mapping=NAME`, and can also save one with
+        Scope `manage`. An import uses it with `mapping=NAME`, and can also save one with
         `save_mapping=NAME`. There can be 1,000 mappings of up to 64 KiB each. 503 until all nodes
         run a version that supports mappings.
       requestBody:
@@ -2404,7 +2404,7 @@ paths:
       tags: [clicks]
       operationId: deleteMapping
       summary: Delete a saved mapping
-      description: Scope `admin`.
+      description: Scope `manage`.
       responses:
         '204': {$ref: '#/components/responses/Gone'}
         '404': {$ref: '#/components/responses/Problem'}
@@ -2415,7 +2415,7 @@ paths:
       tags: [clicks]
       operationId: listPartners
       summary: List partners and the status of their postbacks
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/consistent'}
@@ -2466,7 +2466,7 @@ paths:
       tags: [clicks]
       operationId: getPartner
       summary: Show a partner
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {$ref: '#/components/parameters/If-None-Match'}
         - {$ref: '#/components/parameters/min_index'}
@@ -2481,7 +2481,7 @@ paths:
       operationId: putPartner
       summary: Create or change a partner
       description: |
-        Scope `admin`. The partner is notified of conversions that are reported from now on. Fields
+        Scope `manage`. The partner is notified of conversions that are reported from now on. Fields
         that are null or left out have their defaults. Those that are left out and had another value
         are listed in the header `Turnout-Dropped`. 503 until all nodes run a version that supports
         partners.
@@ -2504,7 +2504,7 @@ paths:
       tags: [clicks]
       operationId: deletePartner
       summary: Delete a partner
-      description: Scope `admin`. Its waiting postbacks are dropped too, and its tokens are revoked.
+      description: Scope `manage`. Its waiting postbacks are dropped too, and its tokens are revoked.
       parameters:
         - {$ref: '#/components/parameters/wait'}
         - {$ref: '#/components/parameters/If-Match'}
@@ -2519,7 +2519,7 @@ paths:
       tags: [clicks]
       operationId: listRefusedPostbacks
       summary: List the last 1,000 postbacks that a partner refused, newest first
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {name: name, in: path, required: true, description: The partner's name, schema: {type: string}}
         - {$ref: '#/components/parameters/min_index'}
@@ -2558,7 +2558,7 @@ paths:
       tags: [clicks]
       operationId: resendPostbacks
       summary: Resend postbacks that a partner refused
-      description: Scope `admin`. Applies to those listed by `refused`, except those replaced by a newer report.
+      description: Scope `manage`. Applies to those listed by `refused`, except those replaced by a newer report.
       parameters:
         - {name: name, in: path, required: true, description: The partner's name, schema: {type: string}}
       responses:
@@ -2572,7 +2572,7 @@ paths:
       operationId: testPartner
       summary: Send a partner a made-up sale
       description: |
-        Scope `admin`. The leader sends it like a real sale, with the click ID `test`, and an order
+        Scope `manage`. The leader sends it like a real sale, with the click ID `test`, and an order
         number and ID that begin with `test-`. Nothing is counted or stored.
       parameters:
         - {name: name, in: path, required: true, description: The partner's name, schema: {type: string}}
@@ -2668,7 +2668,7 @@ paths:
       operationId: addConversion
       summary: Add a lead or sale by hand
       description: |
-        Scope `admin`. The conversion is booked like a postback, with the name of the caller's token. If the click
+        Scope `manage`. The conversion is booked like a postback, with the name of the caller's token. If the click
         already has a conversion with this `txid`, nothing changes: the response is 200 if it has the same values,
         and otherwise 409 `exists`.
 
@@ -2722,7 +2722,7 @@ paths:
       operationId: correctConversion
       summary: Correct a conversion by hand
       description: |
-        Scope `admin`. Adds a version with the name of the caller's token, unless nothing changes, and notifies
+        Scope `manage`. Adds a version with the name of the caller's token, unless nothing changes, and notifies
         sinks and partners. Fields that are left out keep their values. It also works after the conversion window.
       requestBody:
         required: true
@@ -2741,7 +2741,7 @@ paths:
       operationId: reviewConversion
       summary: Approve or reject a commission that is held for review
       description: |
-        Scope `admin`. A rejected sale keeps its revenue. A later review replaces an earlier one. The response is 409
+        Scope `manage`. A rejected sale keeps its revenue. A later review replaces an earlier one. The response is 409
         `statement-state` for a conversion that was never held. A sale that is held without a partner (`click_lost`)
         can't be approved: credit it, or reject it to leave it without one.
       parameters:
@@ -2762,7 +2762,7 @@ paths:
       operationId: creditConversion
       summary: Move a conversion to another partner, or to none
       description: |
-        Scope `admin`. The sale earns the partner's commission, and no later event or edit changes its partner. If the
+        Scope `manage`. The sale earns the partner's commission, and no later event or edit changes its partner. If the
         previous partner has been paid, their next statement gets a negative line. The decision is recorded in the history.
       parameters:
         - {name: click_id, in: path, required: true, schema: {type: string}}
@@ -2799,7 +2799,7 @@ paths:
       tags: [clicks]
       operationId: payStatements
       summary: Mark the statements of several partners as paid
-      description: Scope `admin`. Works like `POST /v1/statements/{partner}/pay`, and marks either all of the named partners or none. Beyond 100,000 lines, it checks them all and then marks them in groups, by name; if an amount changes in between, the error names the last partner that was marked.
+      description: Scope `manage`. Works like `POST /v1/statements/{partner}/pay`, and marks either all of the named partners or none. Beyond 100,000 lines, it checks them all and then marks them in groups, by name; if an amount changes in between, the error names the last partner that was marked.
       requestBody:
         required: true
         content:
@@ -2874,7 +2874,7 @@ paths:
       operationId: payStatement
       summary: Mark a statement as paid
       description: |
-        Scope `admin`. Freezes the statement, and records the name of the caller's token. Lines that are held move to
+        Scope `manage`. Freezes the statement, and records the name of the caller's token. Lines that are held move to
         the partner's next open month, and so do the lines of a currency whose payable sum is negative. The response is
         409 `statement-state` if the statement is already paid, has no lines, or has other payable amounts by now.
       parameters:
@@ -2902,7 +2902,7 @@ paths:
       operationId: reopenStatement
       summary: Take back a payment that was marked by mistake
       description: |
-        Scope `admin`. The lines become payable again, and the unpaid lines that went to later months because of the
+        Scope `manage`. The lines become payable again, and the unpaid lines that went to later months because of the
         payment return. The response is 409 `statement-state` if the statement is not paid.
       parameters:
         - {name: partner, in: path, required: true, schema: {type: string}}
@@ -2921,7 +2921,7 @@ paths:
       tags: [clicks]
       operationId: listStores
       summary: List the connected stores, and what all nodes have received from them
-      description: Scope `admin`. Needs no leader.
+      description: Scope `manage`. Needs no leader.
       responses:
         '200':
           description: All stores, by name
@@ -2962,7 +2962,7 @@ paths:
       tags: [clicks]
       operationId: getStore
       summary: Show a store, the path of its webhook, and the events to subscribe to
-      description: Scope `admin`.
+      description: Scope `manage`.
       parameters:
         - {$ref: '#/components/parameters/If-None-Match'}
         - {$ref: '#/components/parameters/min_index'}
@@ -3021,7 +3021,7 @@ paths:
       operationId: creditOrder
       summary: Credit an order to a partner, even if it has no click or coupon
       description: |
-        Scope `admin`. Works like `POST /v1/conversions/{click_id}/credit`, for any order that the store has reported.
+        Scope `manage`. Works like `POST /v1/conversions/{click_id}/credit`, for any order that the store has reported.
         The order keeps following the store's payments and refunds. The response is 404 for an unknown order, and 409
         `statement-state` if the order is too old, or if its amount isn't known yet.
       parameters:
@@ -3048,7 +3048,7 @@ paths:
       operationId: listStoreEvents
       summary: List a store's latest events on all nodes, and what became of each
       description: |
-        Scope `admin`. Needs no leader. Each node keeps the last 1,000 events of each store, and its
+        Scope `manage`. Needs no leader. Each node keeps the last 1,000 events of each store, and its
         last 20 calls without a valid signature until it restarts.
       parameters:
         - {name: name, in: path, required: true, description: The store's name, schema: {type: string}}
@@ -3142,7 +3142,7 @@ paths:
       operationId: retryPostback
       summary: Process a refused postback again
       description: |
-        Scope `admin`. The postback is parsed and checked as if its sender had sent it again, so fix
+        Scope `manage`. The postback is parsed and checked as if its sender had sent it again, so fix
         the cause first. Returns the new result, which can be another refusal.
       parameters:
         - {name: id, in: path, required: true, description: ID of a refused postback, schema: {type: string}}
@@ -3386,7 +3386,7 @@ components:
       description: |
         An admin token, which allows everything on the nodes that have it in `<data-dir>/admin.token`,
         `--admin-token-file` or `TURNOUT_ADMIN_TOKEN`, or a token created with this API, `al_<id>_<secret>`. `admin` includes all other
-        scopes, and `links:write` includes `links:read`. After ten failed attempts from an address
+        scopes, `manage` includes `links:write` and `clicks:read`, and `links:write` includes `links:read`. After ten failed attempts from an address
         within a minute, further ones get a 429.
 
   parameters:
@@ -3720,7 +3720,7 @@ components:
       enum: [301, 302, 303, 307, 308]
     Scope:
       type: string
-      enum: [admin, 'links:write', 'links:read', 'clicks:read', 'reports:read', postback]
+      enum: [admin, manage, 'links:write', 'links:read', 'clicks:read', 'reports:read', postback]
 
     Link:
       type: object
@@ -4495,7 +4495,7 @@ components:
               group: {type: string, description: Matches the members of this group; case matters}
               email: {type: string, description: 'Instead of `group`: matches this verified email address, in any letter case'}
               email_domain: {type: string, description: 'Instead of `group`: matches verified email addresses in exactly this domain'}
-              scopes: {type: array, minItems: 1, items: {type: string, enum: [admin, 'links:write', 'links:read', 'clicks:read', 'reports:read']}}
+              scopes: {type: array, minItems: 1, items: {type: string, enum: [admin, manage, 'links:write', 'links:read', 'clicks:read', 'reports:read']}}
     GeoIPSettings:
       type: [object, 'null']
       description: Where the cluster downloads its country database; absent means that nothing is downloaded

@@ -24,10 +24,16 @@ func describeToken(t raftstore.Token) api.Token {
 	return it
 }
 
+// managesToken reports whether p, which has the scope manage, may see and delete t. A partner's token can only read a
+// part of what a Manager can, so a Manager gains nothing from one.
+func (p principal) managesToken(t raftstore.Token) bool {
+	return p.hasAnyScope(adminOnly) || t.Links.PartnerName() != ""
+}
+
 func (s *Server) listTokens(w *response, r *request) error {
 	out := api.TokenList{Tokens: []api.Token{}, MissingNodes: s.opts.TokenUse.Sync(r.Context())}
 	for _, t := range s.opts.Store.Tokens() {
-		if t.IsSession() {
+		if t.IsSession() || !r.caller.managesToken(t) {
 			continue
 		}
 		it := describeToken(t)
@@ -77,6 +83,11 @@ func (s *Server) createToken(w *response, r *request) error {
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
+	if in.Partner == nil && !r.caller.hasAnyScope(adminOnly) {
+		p := api.NewProblem(api.KindForbidden, "a token that isn't bound to a partner can only be created with the scope %s", api.ScopeAdmin)
+		p.Scopes = toStrings(adminOnly)
+		return p
+	}
 	if in.Partner != nil && in.Scopes == nil {
 		in.Scopes = toStrings(bindableScopes)
 	}
@@ -113,11 +124,15 @@ func (s *Server) createToken(w *response, r *request) error {
 }
 
 func (s *Server) deleteToken(w *response, r *request) error {
+	notFound := api.NewProblem(api.KindNotFound, "token %q not found", api.Clip(r.param)).At("id", r.param)
+	if t, _ := s.opts.Store.TokenByID(r.param); !r.caller.managesToken(t) {
+		return notFound
+	}
 	ctx, cancel := r.writeContext()
 	defer cancel()
 	index, err := s.opts.Store.DeleteToken(ctx, r.param)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		return api.NewProblem(api.KindNotFound, "token %q not found", api.Clip(r.param)).At("id", r.param)
+		return notFound
 	}
 	if err != nil {
 		return err

@@ -28,6 +28,10 @@ var consoleAccess = map[string]string{
 	"viewer": `listChanges getSettings listDomains getDomain listCertificates listBans listAlerts listAlertConditions getCluster
 		getEverywhere searchClicks getLedger explain tryOut listStatements getStatement listStatementMonths listSinks`,
 	"editor": `createLink putLink patchLink deleteLink renameLink restoreLink editLinks undoChange importLinks`,
+	"manager": `listPartners getPartner putPartner deletePartner listRefusedPostbacks resendPostbacks testPartner importPartners listMappings
+		getMapping putMapping deleteMapping listTokens createToken deleteToken importConversions importCosts importEarnings
+		addConversion correctConversion reviewConversion creditConversion payStatements payStatement reopenStatement listStores
+		getStore listStoreEvents creditOrder retryPostback`,
 }
 
 // partnerAccess lists the operations that a partner may use on the partner page, apart from those that anyone may.
@@ -60,6 +64,7 @@ func publicCredentials(n *inprocess.Node) map[string]credential {
 		"nothing":                    {},
 		"session from a link":        {header: owner, console: "admin"},
 		"admin's session":            {header: session(admin), console: "admin"},
+		"manager's session":          {header: session(token(`{"scopes":["manage"]}`)), console: "manager"},
 		"editor's session":           {header: session(token(`{"scopes":["links:write","clicks:read"]}`)), console: "editor"},
 		"viewer's session":           {header: session(token(`{"scopes":["links:read","clicks:read"]}`)), console: "viewer"},
 		"client's session":           {header: session(token(`{"scopes":["links:read","clicks:read"],"tags":["a"]}`)), console: "client"},
@@ -82,7 +87,7 @@ func publicCredentials(n *inprocess.Node) map[string]credential {
 
 // wantedOutcome returns what a caller with a role must get from an operation that needs another.
 func wantedOutcome(needs, role string) string {
-	rank := []string{"partner", "client", "viewer", "editor", "admin"}
+	rank := []string{"partner", "client", "viewer", "editor", "manager", "admin"}
 	switch {
 	case needs == "nobody":
 		return "absent"

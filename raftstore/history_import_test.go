@@ -56,8 +56,8 @@ func TestUndoImportOfCosts(t *testing.T) {
 	if c := latest(t, s); c.ID != second || c.Name != "ann" || c.How != history.Import || c.Records != want {
 		t.Errorf("the latest change is %+v, want an import with %+v", c.Change, want)
 	}
-	if _, err := s.Undo(as(t, "bob"), second, UndoOptions{LinksOnly: true}); !errors.Is(err, ErrNotLinks) {
-		t.Errorf("an undo that is limited to links: %v, want ErrNotLinks", err)
+	if _, err := s.Undo(as(t, "bob"), second, UndoOptions{Allow: func(c *history.Change) bool { return c.Records.Kind == "" }}); !errors.Is(err, ErrUndoDenied) {
+		t.Errorf("an undo that is limited to links: %v, want ErrUndoDenied", err)
 	}
 	if u, err := s.Undo(as(t, "bob"), second, UndoOptions{DryRun: true}); err != nil || u.Records.Size() != 3 {
 		t.Errorf("a dry run: %+v, %v", u, err)

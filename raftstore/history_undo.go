@@ -16,7 +16,8 @@ type UndoOptions struct {
 	Force  bool // also revert objects that were modified after the change
 	DryRun bool // report the result without writing anything
 
-	LinksOnly bool // fail if the change affected anything but links
+	// Allow, if not nil, reports whether the caller may undo the change.
+	Allow func(*history.Change) bool
 	// CheckSettings, if not nil, is called with the settings that the undo would store, and may
 	// change them. If it returns an error, the undo fails with it.
 	CheckSettings func(*link.Settings) error
@@ -55,8 +56,8 @@ type UndoResult struct {
 var (
 	// ErrUndone is returned when a change has already been undone and Force is not set.
 	ErrUndone = errors.New("the change was already undone")
-	// ErrNotLinks is returned when LinksOnly is set and the change affected more than links.
-	ErrNotLinks = errors.New("the change is not about links")
+	// ErrUndoDenied is returned when [UndoOptions.Allow] refuses the change.
+	ErrUndoDenied = errors.New("the caller may not undo the change")
 	// ErrNoHistory is returned when the cluster is not recording changes.
 	ErrNoHistory = errors.New("history is not being kept yet")
 )
@@ -70,7 +71,7 @@ const maxInlineUndo = 500
 // that failed halfway can be repeated.
 //
 // Undo returns [ErrNotFound] if the change is not in the history. It can also fail with
-// [ErrUndone], [ErrNotLinks], [ErrNoHistory] or any error that [Store.Replace] returns.
+// [ErrUndone], [ErrUndoDenied], [ErrNoHistory] or any error that [Store.Replace] returns.
 func (s *Store) Undo(ctx context.Context, id uint64, o UndoOptions) (UndoResult, error) {
 	by, known := ctx.Value(authorKey{}).(history.Author)
 	if !known || !s.historyEnabled() {
@@ -120,8 +121,8 @@ func (u *undo) run(id uint64) error {
 			return ErrNotFound
 		case u.change.UndoneBy != 0 && !u.Force: // With Force, revert what the first undo skipped.
 			return ErrUndone
-		case u.LinksOnly && (len(u.change.Objects) > 0 || u.change.Records.Kind != ""):
-			return ErrNotLinks
+		case u.Allow != nil && !u.Allow(u.change):
+			return ErrUndoDenied
 		}
 		if !u.Force && u.change.Size() <= maxInlineUndo {
 			if err := u.forEachLink(tx, u.markSkipped); err != nil {

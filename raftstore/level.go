@@ -53,6 +53,9 @@ func (c putSettings) Level() uint64 {
 	if s.PublicConsole || s.PublicPartnerPage || s.SSO != nil && strings.HasSuffix(s.SSO.ConsoleURL, link.ConsolePath) {
 		return levelCredit
 	}
+	if s.SSO != nil && slices.ContainsFunc(s.SSO.Grants, func(g link.SSOGrant) bool { return slices.Contains(g.Scopes, link.ScopeManage) }) {
+		return levelCredit
+	}
 	if s.Alerts != nil || s.CopyClicks != nil || s.PublicURL != "" {
 		return levelLedger
 	}
@@ -188,7 +191,7 @@ func (c createToken) Level() uint64  { return tokenLevel(&c.token) }
 func (c restoreToken) Level() uint64 { return tokenLevel(&c.token) }
 
 func tokenLevel(t *Token) uint64 {
-	if t.IsSession() {
+	if t.IsSession() || slices.Contains(t.Scopes, link.ScopeManage) {
 		return levelCredit
 	}
 	if t.Links.PartnerName() != "" {

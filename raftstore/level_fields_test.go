@@ -172,3 +172,14 @@ func setEach(t reflect.Type, name string, outer []reflect.Type, fn func(string, 
 		fn(name, x)
 	}
 }
+
+func TestManagerScopeWaitsForAllNodes(t *testing.T) {
+	token := Token{Scopes: []string{link.ScopeManage}}
+	var grant putSettings
+	grant.settings.SSO = &link.SSO{Grants: []link.SSOGrant{{Scopes: token.Scopes}}}
+	for _, c := range []command{createToken{token: token}, restoreToken{token: token}, grant} {
+		if got := requiredLevel(c); got != levelCredit {
+			t.Errorf("%T needs level %d, want %d", c, got, levelCredit)
+		}
+	}
+}

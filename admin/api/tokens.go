@@ -12,6 +12,7 @@ import (
 
 	"turnout/internal/money"
 	"turnout/raftstore"
+	"turnout/raftstore/link"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/partners"
 )
@@ -21,11 +22,17 @@ type Scope string
 
 // Grants reports whether s includes the scope want.
 func (s Scope) Grants(want Scope) bool {
+	if s == ScopeManage {
+		return s == want || ScopeLinksWrite.Grants(want) || ScopeClicksRead.Grants(want)
+	}
 	return s == want || s == ScopeAdmin || s == ScopeLinksWrite && want == ScopeLinksRead || s == ScopeClicksRead && want == ScopeReportsRead
 }
 
 const (
-	ScopeAdmin      Scope = "admin"       // includes all other scopes
+	ScopeAdmin Scope = "admin" // includes all other scopes
+	// ScopeManage grants access to partners and their tokens, sales, costs and statements. It includes links:write
+	// and clicks:read.
+	ScopeManage     Scope = link.ScopeManage
 	ScopeLinksWrite Scope = "links:write" // includes links:read
 	ScopeLinksRead  Scope = "links:read"
 	// ScopeClicksRead grants access to click records, postbacks, bans and sinks. It includes
@@ -36,7 +43,7 @@ const (
 )
 
 // Scopes lists all valid scopes.
-var Scopes = []Scope{ScopeAdmin, ScopeLinksWrite, ScopeLinksRead, ScopeClicksRead, ScopeReportsRead, ScopePostback}
+var Scopes = []Scope{ScopeAdmin, ScopeManage, ScopeLinksWrite, ScopeLinksRead, ScopeClicksRead, ScopeReportsRead, ScopePostback}
 
 // TokenPrefix is the prefix of every replicated token, which has the form al_<id>_<secret>. Neither
 // the ID nor the secret contains an underscore.

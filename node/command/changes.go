@@ -221,7 +221,8 @@ as long as the import did.
 Undoing an import of conversions skips those that a postback has reported since, and notifies partners of the others.
 Undoing an import of costs or earnings skips the days that were imported again since.
 
-To undo anything but changes to links, you need a token with the scope admin. You can't restore a deleted token, because
+To undo changes to partners, sales or costs, you need the scope manage, and for settings, stores or tokens, admin.
+You can't restore a deleted token, because
 its secret isn't kept. A credit, review, correction or payment can't be undone either: make a new decision instead.`,
 		Example: `  turnout changes --since 1h
   turnout undo 1766527931104032 --dry-run`,

@@ -102,7 +102,7 @@ Its scopes are links:read, clicks:read and reports:read, unless you choose fewer
 	}
 	o.Register(cmd)
 	fields.fieldFlags(cmd.Flags(), api.TokenRequest{}, map[string]string{
-		"scopes":     "what it may do: admin, links:write, links:read, clicks:read, reports:read or postback; repeat the `scope` for several",
+		"scopes":     "what it may do: admin, manage, links:write, links:read, clicks:read, reports:read or postback; repeat the `scope` for several",
 		"name":       "a `name` for the history of changes, such as whose token it is",
 		"note":       "a `note` for yourself",
 		"expires_at": "`time` when it expires, such as 2027-12-31T00:00:00Z (default: never)",
@@ -111,7 +111,7 @@ Its scopes are links:read, clicks:read and reports:read, unless you choose fewer
 		"partner":    "limit it to the data of the partner with this `name`",
 		"postback":   "`JSON` that limits the scope postback: tags, domains, max_payout, sources",
 	})
-	_ = cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions([]string{"admin", "links:write", "links:read", "clicks:read", "reports:read", "postback"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("scope", cobra.FixedCompletions([]string{"admin", "manage", "links:write", "links:read", "clicks:read", "reports:read", "postback"}, cobra.ShellCompDirectiveNoFileComp))
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
 }

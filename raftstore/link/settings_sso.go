@@ -21,8 +21,12 @@ const (
 	maxSettingText = 1000 // length of a URL, a name or a secret, in bytes
 )
 
+// ScopeManage is the scope of the role Manager. Unlike the other scopes, it needs a command level, because earlier
+// versions don't know it.
+const ScopeManage = "manage"
+
 // SSOScopes lists the scopes that an [SSOGrant] can contain.
-var SSOScopes = []string{"admin", "links:write", "links:read", "clicks:read", "reports:read"}
+var SSOScopes = []string{"admin", ScopeManage, "links:write", "links:read", "clicks:read", "reports:read"}
 
 // SSO configures sign-in to the console through an OpenID Connect provider.
 type SSO struct {

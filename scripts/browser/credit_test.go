@@ -22,7 +22,7 @@ func TestOrdersAreCreditedByHand(t *testing.T) {
 	p.fill("Credit to", "mia")
 	p.waitText("No partner has it now.", "mia gets this order, and earns 10% on it")
 	p.click("Credit order")
-	p.waitText("Order #1007 is credited to mia.", "Credited by an admin")
+	p.waitText("Order #1007 is credited to mia.", "Credited by hand")
 	n.waitForCommissions("8.00")
 	n.payMonth("mia")
 
@@ -33,7 +33,7 @@ func TestOrdersAreCreditedByHand(t *testing.T) {
 	p.waitText("mia loses the commission of 8.00 USD. If you have already paid it, their next statement gets a negative line.")
 	p.checkAccessibility("credit")
 	p.click("Credit order")
-	p.wantTerms(map[string]string{"Partner": "leo", "Commission": "16.00 USD", "Credited": "By an admin"})
+	p.wantTerms(map[string]string{"Partner": "leo", "Commission": "16.00 USD", "Credited": "By hand"})
 	p.visit("statements", "reduced by the negative balance of mia")
 
 	// Any order can be credited by its number, and the dialog finds out who has it.

@@ -53,7 +53,7 @@ func TestAPIReference(t *testing.T) {
 
 	// A reference can add required fields to a schema, and the items of an array can refer to their values.
 	p.run(`location.hash = "#createToken"`)
-	p.waitText("One of: admin, links:write")
+	p.waitText("One of: admin, manage, links:write")
 	p.waitFor(`["id", "token"].every((name) => [...document.querySelectorAll("dt")].some((dt) => dt.textContent === name + "stringrequired"))`)
 
 	p.fill("Search the API", xssPayload)

@@ -4,6 +4,7 @@
 export const roles = [
   { name: "Viewer", scopes: ["links:read", "reports:read"], description: "Can see links and reports." },
   { name: "Editor", scopes: ["links:write", "reports:read"], description: "Can create, change and delete links, and see reports." },
+  { name: "Manager", scopes: ["manage"], description: "Can run links, partners, sales and payments, but not settings or the team." },
   { name: "Admin", scopes: ["admin"], description: "Can do everything, including sales, partners, settings and the team." },
 ];
 
@@ -14,6 +15,7 @@ export const scopeLabels = {
   "reports:read": "See reports",
   "clicks:read": "See single clicks and sales",
   postback: "Report sales",
+  manage: "Run links, partners, sales and payments",
   admin: "Do everything",
 };
 

@@ -41,10 +41,11 @@ async function acceptInvitation() {
 addEventListener("hashchange", () => hasToken() && loadSession().catch(() => location.reload()));
 
 function describe(response) {
-  const has = (...scopes) => response.scopes.some((scope) => scope === "admin" || scopes.includes(scope));
+  const has = (...scopes) => response.scopes.some((scope) => scope === "admin" || scope === "manage" || scopes.includes(scope));
   const bound = Boolean(response.partner || response.tags?.length || response.domains?.length);
   const can = {
-    admin: has(),
+    admin: response.scopes.includes("admin"),
+    manage: has("manage"),
     writeLinks: has("links:write"),
     readLinks: has("links:read", "links:write"),
     readClicks: has("clicks:read"),
@@ -54,7 +55,7 @@ function describe(response) {
     readBans: !bound && has("clicks:read"),
     readSettings: !bound && has("links:read", "links:write"),
   };
-  const role = response.partner ? "Partner" : can.admin ? "Admin" : can.writeLinks ? "Editor" : "Viewer";
+  const role = response.partner ? "Partner" : can.admin ? "Admin" : can.manage ? "Manager" : can.writeLinks ? "Editor" : "Viewer";
   return { ...response, name: response.person?.name || response.person?.email || response.by, role, bound, can };
 }
 

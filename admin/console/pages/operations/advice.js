@@ -4,7 +4,7 @@ import { html } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 
 const settings = (section) => ({ needs: "readSettings", label: "Open settings", to: () => href("settings", { section }) });
-const partner = { needs: "admin", label: "Open partner", to: ({ subject }) => (subject ? href("partner", { name: subject }) : href("partners")) };
+const partner = { needs: "manage", label: "Open partner", to: ({ subject }) => (subject ? href("partner", { name: subject }) : href("partners")) };
 const bans = { needs: "readBans", label: "Open bans", to: () => href("bans") };
 
 /**
@@ -19,7 +19,7 @@ export const remedies = {
   TurnoutStoppedConverting: { text: "Check the edit, and undo it if it was a mistake." },
   TurnoutStoreFailing: {
     text: "Fix the cause, resend the refused events from the store, and check that its webhook is still active.",
-    needs: "admin", label: "Open store", to: ({ subject }) => (subject ? href("store", { name: subject }) : href("sources")),
+    needs: "manage", label: "Open store", to: ({ subject }) => (subject ? href("store", { name: subject }) : href("sources")),
   },
   TurnoutPartnerNotTold: { text: "Check the partner's postback URL. A postback is dropped after three days.", ...partner },
   TurnoutPartnerRefused: { text: "Fix the cause, and then resend the refused postbacks.", ...partner },

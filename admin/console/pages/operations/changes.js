@@ -35,7 +35,7 @@ export default function History({ params, user }) {
   const query = { by: params.get("by"), how: params.get("how"), since: period.query.since, until: period.query.until };
   const pages = useChanges(query, 50);
   const team = useLoad((signal) => (user.can.admin ? get("/v1/tokens", {}, { signal }) : { tokens: [] })).data?.tokens ?? [];
-  const editors = team.filter(({ scopes }) => scopes.includes("admin") || scopes.includes("links:write")).map((token) => token.name);
+  const editors = team.filter(({ scopes }) => ["admin", "manage", "links:write"].some((scope) => scopes.includes(scope))).map((token) => token.name);
   const people = [...new Set([query.by, user.by, ...editors, ...(pages.data?.changes ?? []).map((change) => change.by)])].filter(Boolean).sort();
   const empty = params.size > 0
     ? html`<${Empty} title="No changes match these filters." action=${html`<${Button} href=${href("changes")}>Clear filters<//>`} />`

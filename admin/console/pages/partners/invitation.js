@@ -41,6 +41,7 @@ export async function saveInvitations(rows, address) {
 
 /** HostNotice warns that the partner page has no public address. It calls onChange once one is set. */
 export function HostNotice({ onChange }) {
+  if (!session.get().can.admin) return html`<${Notice}>The partner page has no public address yet. Ask an admin to publish it.<//>`;
   if (session.get().console_url) {
     const publish = html`<${Button} onClick=${() => patch("/v1/settings", { public_partner_page: true }).then(onChange)}>Publish it<//>`;
     return html`<${Notice} action=${publish}>The partner page isn't published yet, so partners can't open their invitations.<//>`;

@@ -73,13 +73,13 @@ export default function Postbacks({ params, user }) {
     { title: "Sender", class: "event-name", cell: sender },
     { title: "Amount", class: "number", cell: (p) => html`${reportedAmount(p)}<div class="event-reason">${new Map(statusOptions).get(p.status)}</div>` },
     { title: "Result", class: "event-result", cell: (p) => html`<${Result} postback=${p} />` },
-    user.can.admin && unresolved.length > 0 && {
+    user.can.manage && unresolved.length > 0 && {
       title: "Actions", hideTitle: true, class: "actions", cell: (p) => isUnresolved(p) && html`<${Button} onClick=${() => retry([p])}>Resubmit<//>`,
     },
   ];
   const actions = html`
     <${Button} icon="download" disabled=${shown.length === 0} onClick=${() => exportPostbacks(shown, sender)}>Export<//>
-    ${user.can.admin && unresolved.length > 1 && html`
+    ${user.can.manage && unresolved.length > 1 && html`
       <${Button} kind="primary" onClick=${() => retry(unresolved)}>Resubmit all ${count(unresolved.length)}<//>`}`;
   const connect = user.can.admin && !result && html`<${Button} href=${href("sources")}>Connect a network<//>`;
   const empty = html`<${Empty} title="No postbacks in the last 30 days." action=${connect}>Networks send a postback to report each sale.<//>`;

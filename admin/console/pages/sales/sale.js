@@ -52,7 +52,7 @@ function Review({ sale, user, onReview, onCredit }) {
     <${Notice} tone=${sale.review === "pending" ? "warning" : "info"}>
       <div class="row spread">
         <div><p><strong>${describeReview(sale)}</strong></p>${reviewReasons(sale).map(({ explanation }) => html`<p>${explanation}</p>`)}</div>
-        ${user.can.admin && html`<div class="row">${actions}</div>`}
+        ${user.can.manage && html`<div class="row">${actions}</div>`}
       </div>
     <//>`;
 }
@@ -61,10 +61,10 @@ function Order({ sale, user }) {
   const otherIDs = [sale.txid, ...sale.other_ids].filter((id) => id && id !== orderName(sale));
   const items = [
     ["First reported", html`<${Time} value=${sale.time} />`],
-    ["Store", sale.store && (user.can.admin ? html`<a href=${href("store", { name: sale.store })}>${sale.store}</a>` : sale.store)],
+    ["Store", sale.store && (user.can.manage ? html`<a href=${href("store", { name: sale.store })}>${sale.store}</a>` : sale.store)],
     ["Link", sale.slug && html`<${SaleLink} sale=${sale} user=${user} />`],
     ["Partner", sale.partner ? html`<${PartnerName} name=${sale.partner} user=${user} />` : !user.bound && "None"],
-    ["Credited", sale.assigned && "By an admin"],
+    ["Credited", sale.assigned && "By hand"],
     ["Coupon", sale.coupon],
     ["Type", sale.renewal && "Subscription renewal"],
     ["Other IDs", otherIDs.join(", ")],
@@ -74,7 +74,7 @@ function Order({ sale, user }) {
 
 function Click({ sale }) {
   if (!hasClick(sale)) {
-    const origin = sale.assigned ? "was credited by an admin" : sale.coupon ? "came from a coupon" : "was added manually";
+    const origin = sale.assigned ? "was credited by hand" : sale.coupon ? "came from a coupon" : "was added manually";
     return html`<${Card} title="Click"><p class="muted">This sale has no click. It ${origin}.</p><//>`;
   }
   const values = [...dimensions].filter(([name]) => sale.click?.[name]).map(([name, { title }]) => [title, valueLabel(name, sale.click[name])]);
@@ -117,7 +117,7 @@ export default function Sale({ params, user }) {
     const credited = await openCreditDialog({ sale });
     return change(credited, credited && describeCredit(credited));
   };
-  const actions = sale && user.can.admin && html`
+  const actions = sale && user.can.manage && html`
     <${Button} onClick=${credit}>Credit to…<//>
     <${Button} onClick=${() => change(openCorrectDialog(sale), "Sale updated.")}>Correct<//>
     ${sale.status !== "rejected" && /[1-9]/.test(sale.payout) && html`

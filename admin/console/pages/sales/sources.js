@@ -34,7 +34,7 @@ function StoreDialog({ close }) {
     <//>`;
 }
 
-function Stores() {
+function Stores({ user }) {
   const result = useLoad((signal) => get("/v1/stores", {}, { signal }), [], { every: 10_000 });
   const connect = async () => {
     const store = await openDialog((close) => html`<${StoreDialog} close=${close} />`);
@@ -49,7 +49,7 @@ function Stores() {
   const empty = html`<${Empty} title="No stores connected yet.">Connecting Shopify, WooCommerce or Stripe takes a few minutes, and needs no app or plugin.<//>`;
   return html`
     <${Card} title="Stores" description="Track your store's orders and refunds, and credit them to the right link or coupon." flush
-      actions=${html`<${Button} kind="primary" icon="plus" onClick=${connect}>Connect a store<//>`}>
+      actions=${user.can.admin && html`<${Button} kind="primary" icon="plus" onClick=${connect}>Connect a store<//>`}>
       <${Loaded} result=${result}>${({ stores, missing_nodes }) => html`
         <${MissingNodes} nodes=${missing_nodes} what="recent events" />
         <${Table} label="Stores" columns=${columns} rows=${stores} rowKey=${(store) => store.name} empty=${empty} />`}
@@ -98,5 +98,9 @@ function Networks({ user }) {
 
 /** Sources lists the stores and networks that report sales. */
 export default function Sources({ user }) {
-  return html`<${Page} title="Stores and networks" description="Where your sales come from."><${Stores} /><${Networks} user=${user} /><//>`;
+  return html`
+    <${Page} title="Stores and networks" description="Where your sales come from.">
+      <${Stores} user=${user} />
+      ${user.can.admin ? html`<${Networks} user=${user} />` : html`<p class="note">Only an admin can connect stores and networks.</p>`}
+    <//>`;
 }

@@ -34,14 +34,14 @@ const outcomes = {
 // These outcomes belong to events of orders that Turnout knows, and that can therefore be credited.
 const creditable = ["booked", "duplicate", "unattributed"];
 
-// loadAssigned returns the store's recent sales that an admin has credited, by the ID of their order. The events don't show such a later decision.
+// loadAssigned returns the store's recent sales that were credited by hand, by the ID of their order. The events don't show such a later decision.
 async function loadAssigned(store, limit, signal) {
   const { conversions } = await get("/v1/conversions", { store, limit }, { signal });
   return new Map(conversions.filter((sale) => sale.assigned).map((sale) => [sale.txid, sale]));
 }
 
 function Outcome({ event, sale }) {
-  if (event.outcome === "unattributed" && sale?.partner) return html`<${Badge} tone="good">Credited by an admin<//>`;
+  if (event.outcome === "unattributed" && sale?.partner) return html`<${Badge} tone="good">Credited by hand<//>`;
   const { label, tone, explanation } = outcomes[event.outcome];
   const reason = event.reason ? sentence(event.reason).replace(/[^.]$/, "$&.") : explanation ?? (event.status && `Status: ${new Map(statusOptions).get(event.status)}`);
   return html`<${Badge} tone=${tone}>${label}<//>${reason && html`<div class="event-reason">${reason}</div>`}`;
@@ -103,8 +103,8 @@ function Connection({ store, params, user, reload }) {
   return html`
     ${store.problem && html`<${Notice} tone="bad">Orders from this store aren't being tracked: ${store.problem}<//>`}
     ${store.waiting > 0 && !store.problem && html`<${Notice}>${plural(store.waiting, "event is", "events are")} waiting to be processed.<//>`}
-    ${isNew && html`<${Card} title="Connect ${storeKinds[store.kind].title}">${setup}<//>`}
-    ${!isNew && html`
+    ${user.can.admin && isNew && html`<${Card} title="Connect ${storeKinds[store.kind].title}">${setup}<//>`}
+    ${user.can.admin && !isNew && html`
       <div class="store-setup">
         <${Card}><${Section} title="Setup" summary="Webhook URL, secret and script" open=${Boolean(store.problem)}>${setup}<//><//>
       </div>`}
@@ -129,7 +129,9 @@ export default function Store({ params, user }) {
     toast(`${name} was disconnected.`);
     navigate(href("sources"));
   };
-  const actions = store && html`<${Button} href=${href("sales", { store: name })}>View sales<//><${Button} onClick=${disconnect}>Disconnect<//>`;
+  const actions = store && html`
+    <${Button} href=${href("sales", { store: name })}>View sales<//>
+    ${user.can.admin && html`<${Button} onClick=${disconnect}>Disconnect<//>`}`;
   const description = store && `${storeKinds[store.kind].title}${store.last_event_at ? ` · last event ${ago(store.last_event_at)}` : ""}`;
   return html`
     <${Page} title=${name || "Store"} description=${description} back=${{ href: href("sources"), label: "Stores and networks" }} actions=${actions}

@@ -1,0 +1,68 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"turnout/admin/api"
+)
+
+func TestManagerHandlesOnlyTheTokensOfPartners(t *testing.T) {
+	t.Parallel()
+	a := newRouteAPI(t)
+	manager := a.token("manage")
+	for body, status := range map[string]int{
+		`{"scopes":["admin"]}`:                     403,
+		`{"scopes":["manage"],"partner":null}`:     403,
+		`{"scopes":["links:read"],"tags":["a"]}`:   403,
+		`{"scopes":["admin"],"partner":"acme"}`:    400,
+		`{"scopes":["manage"],"partner":"acme"}`:   400,
+		`{"scopes":["postback"],"partner":"acme"}`: 400,
+		`{"scopes":["links:read"],"partner":""}`:   400,
+	} {
+		if got := a.do(call{method: "POST", path: "/v1/tokens", body: body, token: manager}); got.status != status {
+			t.Errorf("%s: got %d %s, want %d", body, got.status, got.body, status)
+		}
+	}
+	var invitation api.Token
+	a.do(call{method: "POST", path: "/v1/tokens", body: `{"partner":"acme"}`, token: manager}).want(t, 201, "").json(t, &invitation)
+	var list api.TokenList
+	a.do(call{method: "GET", path: "/v1/tokens", token: manager}).want(t, 200, "").json(t, &list)
+	if len(list.Tokens) != 1 || list.Tokens[0].ID != invitation.ID {
+		t.Errorf("the Manager sees %+v, want only the invitation", list.Tokens)
+	}
+	for _, id := range []string{"known", "phone"} {
+		a.do(call{method: "DELETE", path: "/v1/tokens/" + id, token: manager}).want(t, 404, "not-found")
+	}
+	a.do(call{method: "DELETE", path: "/v1/tokens/" + invitation.ID, token: manager}).want(t, 204, "")
+}
+
+func TestManagerUndoesPartnersButNotSettingsOrTokens(t *testing.T) {
+	t.Parallel()
+	a := newStoreAPI(t)
+	var manager api.Token
+	a.post("/v1/tokens", `{"name":"max","scopes":["manage"]}`).want(t, 201, "").json(t, &manager)
+	a.put("/v1/settings", `{"history_days":50}`).want(t, 200, "")
+	a.put("/v1/partners/mia", `{"coupons":["MIA10"],"commission":{"percent":"10"}}`).want(t, 201, "")
+	a.post("/v1/tokens", `{"partner":"mia"}`).want(t, 201, "")
+	a.do(call{method: "DELETE", path: "/v1/partners/mia", token: manager.Token}).want(t, 204, "")
+
+	var all, visible api.ChangePage
+	a.get("/v1/changes").json(t, &all)
+	a.do(call{method: "GET", path: "/v1/changes", token: manager.Token}).json(t, &visible)
+	var kinds []string
+	for _, c := range visible.Changes {
+		kinds = append(kinds, c.What)
+	}
+	if diff := cmp.Diff([]string{"partner", "partner", "settings"}, kinds); diff != "" {
+		t.Fatalf("changes that the Manager sees (-want +got):\n%s", diff)
+	}
+	for _, c := range all.Changes {
+		if c.What != "partner" {
+			a.do(call{method: "POST", path: "/v1/changes/" + c.ID + "/undo?force=true", token: manager.Token}).want(t, 403, "forbidden")
+		}
+	}
+	a.do(call{method: "POST", path: "/v1/changes/" + visible.Changes[0].ID + "/undo", token: manager.Token}).want(t, 200, "")
+	a.get("/v1/partners/mia").want(t, 200, "")
+}
