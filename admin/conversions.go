@@ -194,10 +194,15 @@ func (s *Server) conversionTotals(r *request, q conversionQuery) (_ *api.Convers
 			return nil, err
 		}
 	}
-	return &api.ConversionTotals{
+	totals := &api.ConversionTotals{
 		Leads: t.Count(conversions.Lead), Sales: t.Count(conversions.Sale), Rejected: t.Count(conversions.Rejected),
 		Revenue: formatAmounts(t.Revenue()), PendingRevenue: formatAmounts(t.Pending()), Commission: formatAmounts(t.Commission()),
-	}, nil
+	}
+	if r.caller.binding.PartnerName() == "" {
+		settings, _ := s.opts.Store.SettingsWithRevision()
+		totals.Converted = reporting.ConvertTotals(totals, settings.ConversionSettings())
+	}
+	return totals, nil
 }
 
 func formatAmounts(amounts map[string]money.Decimal) map[string]string {

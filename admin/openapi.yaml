@@ -2009,6 +2009,7 @@ paths:
         - {name: limit, in: query, description: 'Maximum number of rows; the rest is combined in one more, `other`', schema: {type: integer, minimum: 1, maximum: 10000, default: 1000}}
         - {name: compare, in: query, description: 'Adds an earlier period, in total, and for each row unless rows are times. `previous` is the preceding period of the same length; a number of days up to 400, such as `7d`, is the same times that many days earlier', schema: {type: string}}
         - {name: format, in: query, schema: {type: string, enum: [json, csv, xlsx, ndjson], default: json}}
+        - {name: paid_sales, in: query, description: 'Count only the conversions of traffic that has costs in the period, so that `roi` and `cost_per_sale` are those of the ads. Clicks are not restricted, so `conversion_rate` and `earnings_per_click` are absent. Not for a partner''s token', schema: {type: boolean, default: false}}
         - {name: sample, in: query, description: 'Estimate the number of visitors from one in 4 or 16; 1 uses all, which takes longer. Absent: depends on the number of clicks', schema: {type: integer, minimum: 1, maximum: 16}}
         - {$ref: '#/components/parameters/min_index'}
         - {$ref: '#/components/parameters/consistent'}
@@ -2659,6 +2660,7 @@ paths:
                       revenue: {type: object, description: 'Of leads and sales, as exact decimals by currency', additionalProperties: {type: string}}
                       pending_revenue: {type: object, description: The part of `revenue` that comes from leads, additionalProperties: {type: string}}
                       commission: {type: object, description: Including commissions that are held, additionalProperties: {type: string}}
+                      converted: {$ref: '#/components/schemas/Converted'}
             text/csv: {schema: {type: string}}
             application/x-ndjson: {schema: {type: string}}
             application/vnd.openxmlformats-officedocument.spreadsheetml.sheet: {schema: {type: string}}
@@ -4399,6 +4401,11 @@ components:
         missing_nodes: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}, description: 'Everything that is missing, also from the previous period, in words; empty if the report is complete'}
         notices: {type: array, items: {type: string}, description: 'Other remarks, such as that `from` and `to` extend the period that was requested'}
+        sub_ids: {type: array, items: {type: string}, description: 'The sub-IDs, such as `sub1`, that clicks on any link had in or near the period. Absent if there are none, or if the token is bound'}
+    Converted:
+      type: object
+      description: 'The totals of the neighboring amounts in the default currency, at the current exchange rates, by name, as in `{"revenue": {"USD": "110.00"}}`. An amount is absent if it needs no conversion or lacks a rate. A partner''s token gets none'
+      additionalProperties: {$ref: '#/components/schemas/Amounts'}
     ReportCounts:
       type: object
       additionalProperties: false
@@ -4421,6 +4428,7 @@ components:
         pending_revenue: {type: [object, 'null'], description: 'The part of `revenue` that comes from leads. Null until an upgrade has moved all earlier conversions into the ledger', additionalProperties: {type: string}}
         commission: {type: [object, 'null'], description: 'What partners earn, including held amounts. Null whenever `pending_revenue` is', additionalProperties: {type: string}}
         net_profit: {type: [object, 'null'], description: '`profit` minus `commission`; null if either is', additionalProperties: {type: string}}
+        converted: {$ref: '#/components/schemas/Converted'}
         converted_profit: {$ref: '#/components/schemas/Amounts', description: 'The total of `profit` in the default currency, at the current exchange rates of the settings. Only if it has several currencies, and all have a rate'}
         converted_net_profit: {$ref: '#/components/schemas/Amounts', description: The same for `net_profit`}
         coupon_conversions: {type: integer, description: 'The part of `conversions` that was credited to a partner for a coupon'}

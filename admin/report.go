@@ -20,7 +20,7 @@ import (
 )
 
 // reportQuery lists the query parameters of a report.
-var reportQuery = []string{"by", "since", "until", "tz", "tag", "domain", "prefix", "slug", "filter", "sort", "order", "limit", "compare", "format", "sample"}
+var reportQuery = []string{"by", "since", "until", "tz", "tag", "domain", "prefix", "slug", "filter", "sort", "order", "limit", "compare", "format", "sample", "paid_sales"}
 
 // defaultReportPeriod is the period that a report covers if there is no since parameter.
 const defaultReportPeriod = 7 * 24 * time.Hour
@@ -70,12 +70,14 @@ func (s *Server) report(w *response, r *request) error {
 // broadcastReport implements [reporting.Config.Broadcast] by repeating r for each dataset.
 func (s *Server) broadcastReport(r request, q *reporting.Query, body []byte, timeout time.Duration, local reporting.LocalQuery) ([]reporting.Response, error) {
 	// Replace relative times and defaults, so that all nodes use the same values.
+	r.query.Set("by", q.By())
 	r.query.Set("since", q.Since.Format(time.RFC3339))
 	r.query.Set("until", q.Until.UTC().Format(time.RFC3339))
 	r.query.Set("sample", strconv.Itoa(q.Sample))
 	// Only the coordinator sorts, and nodes of earlier versions would refuse some orders.
 	r.query.Del("sort")
 	r.query.Del("order")
+	r.query.Del("paid_sales") // Likewise, only the coordinator reads the ledger.
 	r.raw = body
 	// A cost is divided over all clicks of its day, which may begin before the report does.
 	return s.queryDatasets(&r, q.Since.Add(-maxCostPeriod), timeout, func(ctx context.Context, name string, d LocalDataset) (any, error) {
@@ -130,6 +132,12 @@ func (s *Server) parseReportQuery(r *request) (q reporting.Query, err error) {
 	}
 	if err := cmp.Or(q.ParseBy(r.query.Get("by")), q.ParseFilter(r.query.Get("filter"))); err != nil {
 		return q, err
+	}
+	if q.PaidSales, err = r.bool("paid_sales"); err != nil {
+		return q, err
+	}
+	if q.PaidSales && q.Binding.PartnerName() != "" {
+		return q, api.NewProblem(api.KindForbidden, "paid_sales: the token is bound to a partner, and can't see costs").At("paid_sales", r.query.Get("paid_sales"))
 	}
 	// A token that is bound to links must not find out which partners exist.
 	if r.caller.forwardedBy == "" && r.caller.binding.Empty() {

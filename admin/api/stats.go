@@ -81,6 +81,21 @@ type ReportCounts struct {
 	EarningsPerClick map[string]string `json:"earnings_per_click,omitempty"` // revenue from the clicks in Clicks, per click
 	CostPerSale      map[string]string `json:"cost_per_sale,omitempty"`
 	ROI              *float64          `json:"roi,omitempty"` // NetProfit per unit of money spent
+
+	Converted Converted `json:"converted,omitzero"`
+}
+
+// Converted holds the totals of amounts in the default currency, at the current exchange rates. A field is
+// nil if its amounts are in that currency already, or if a rate is missing.
+type Converted struct {
+	Revenue          map[string]string `json:"revenue,omitempty"`
+	PendingRevenue   map[string]string `json:"pending_revenue,omitempty"`
+	Commission       map[string]string `json:"commission,omitempty"`
+	Cost             map[string]string `json:"cost,omitempty"`
+	Profit           map[string]string `json:"profit,omitempty"`
+	NetProfit        map[string]string `json:"net_profit,omitempty"`
+	EarningsPerClick map[string]string `json:"earnings_per_click,omitempty"`
+	CostPerSale      map[string]string `json:"cost_per_sale,omitempty"`
 }
 
 // A SplitResult compares the variants of a link's split.
@@ -151,6 +166,9 @@ type Report struct {
 	MissingNodes []string      `json:"missing_nodes"`
 	// Splits is set in a report by variant that is also by link, or is restricted to one link.
 	Splits []SplitResult `json:"splits,omitempty"`
+	// SubIDs lists the sub-IDs, such as "sub1", that clicks on any link had in or near the period. It is
+	// omitted for a token that is bound to links.
+	SubIDs []string `json:"sub_ids,omitempty"`
 
 	// Warnings describes everything that is missing from the report. It is empty if the report is
 	// complete.

@@ -214,10 +214,13 @@ func (c *Coordinator) Run(ctx context.Context) (*api.Report, error) {
 		}
 		report.Behind += result.Behind
 	}
+	if c.q.Binding.Empty() { // The list covers all links.
+		report.SubIDs = reports.SubIDs(results)
+	}
 	if plan != nil && plan.unmatched != nil {
 		results = append(results, plan.unmatched)
 	}
-	if results, err = c.addLedger(ctx, results); err != nil {
+	if results, err = c.addLedger(ctx, results, plan, report); err != nil {
 		return nil, err
 	}
 	if results, err = c.addEarnings(ctx, results, report); err != nil {

@@ -121,7 +121,7 @@ func (s *earningSums) labelsOf(e *costs.Cost) []string {
 
 // filtersClicks reports whether the query has a filter that earnings can't be tested against.
 func (s *earningSums) filtersClicks() bool {
-	return slices.ContainsFunc(s.q.filters, func(f reports.Filter) bool { return f.Dimension != reports.ByPartner })
+	return s.q.PaidSales || slices.ContainsFunc(s.q.filters, func(f reports.Filter) bool { return f.Dimension != reports.ByPartner })
 }
 
 // explain adds a warning to report if it may lack earnings, and a notice if they are in other rows than
@@ -129,8 +129,12 @@ func (s *earningSums) filtersClicks() bool {
 func (s *earningSums) explain(ctx context.Context, report *api.Report) error {
 	shared, err := s.selectsLinkWithTag(ctx, s.otherTags)
 	if s.filtersClicks() {
+		reason := "the filter can't be applied to them"
+		if s.q.PaidSales {
+			reason = "the share of paid traffic in them is unknown"
+		}
 		if shared || len(s.rows) > 0 {
-			report.Warnings = append(report.Warnings, "earnings without click IDs are missing from the revenue, because the filter can't be applied to them")
+			report.Warnings = append(report.Warnings, "earnings without click IDs are missing from the revenue, because "+reason)
 		}
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"turnout/admin/api"
 	"turnout/clicklog/reports"
 	"turnout/clicklog/reports/columns"
 	"turnout/clicklog/stats"
@@ -21,12 +22,23 @@ type Ledger interface {
 }
 
 // addLedger replaces the conversions in results with those in the ledger, if the ledger is complete.
-func (c *Coordinator) addLedger(ctx context.Context, results []*reports.Result) ([]*reports.Result, error) {
+func (c *Coordinator) addLedger(ctx context.Context, results []*reports.Result, plan *costPlan, report *api.Report) ([]*reports.Result, error) {
 	if !c.hasLedger {
+		if c.q.PaidSales {
+			report.Warnings = append(report.Warnings, "the sales of unpaid traffic can't be left out until the upgrade has moved all sales into the ledger")
+		}
 		return results, nil
 	}
 	g := c.newGrouping(results)
-	if err := c.cfg.Ledger.SumPostings(ctx, g.query, g.selectTotals); err != nil {
+	selector := g.selectTotals
+	if c.q.PaidSales {
+		paid, err := c.findPaidTraffic(results, plan, report)
+		if err != nil {
+			return nil, err
+		}
+		selector = paid.restrict(g)
+	}
+	if err := c.cfg.Ledger.SumPostings(ctx, g.query, selector); err != nil {
 		return nil, err
 	}
 	var rows []reports.ConversionRow

@@ -38,13 +38,41 @@ func (c *Coordinator) rowCounts(row *reports.Row) api.ReportCounts {
 		addCommission(&counts, row)
 	}
 	c.rates.addRatios(&counts, row.ExtraRevenue)
-	counts.ConvertedProfit, counts.ConvertedNetProfit = c.rates.total(counts.Profit), c.rates.total(counts.NetProfit)
+	if c.q.PaidSales { // The clicks include unpaid ones.
+		counts.ConversionRate, counts.EarningsPerClick = nil, nil
+	}
 	for currency, amount := range row.Pending {
 		if !amount.IsZero() {
 			counts.PendingRevenue[currency] = money.Format(amount)
 		}
 	}
+	if !c.q.forPartner() { // Partners are paid in each currency, and don't see the settings.
+		c.rates.addConverted(&counts)
+	}
 	return counts
+}
+
+// addConverted sets the fields of c that hold its amounts in the default currency.
+func (x exchangeRates) addConverted(c *api.ReportCounts) {
+	digits := iso4217.MinorDigits(x.base)
+	c.Converted = api.Converted{
+		Revenue: x.total(c.Revenue, digits), PendingRevenue: x.total(c.PendingRevenue, digits), Commission: x.total(c.Commission, digits),
+		Cost: x.total(c.Cost, digits), Profit: x.total(c.Profit, digits), NetProfit: x.total(c.NetProfit, digits),
+		EarningsPerClick: x.total(c.EarningsPerClick, amountDigits), CostPerSale: x.total(c.CostPerSale, amountDigits),
+	}
+	if len(c.Profit) > 1 {
+		c.ConvertedProfit = c.Converted.Profit
+	}
+	if len(c.NetProfit) > 1 {
+		c.ConvertedNetProfit = c.Converted.NetProfit
+	}
+}
+
+// ConvertTotals returns the amounts of t in the default currency of rules.
+func ConvertTotals(t *api.ConversionTotals, rules link.Conversions) api.Converted {
+	counts := api.ReportCounts{Revenue: t.Revenue, PendingRevenue: t.PendingRevenue, Commission: t.Commission}
+	newExchangeRates(rules).addConverted(&counts)
+	return counts.Converted
 }
 
 // rowCounts converts a row to its API form, adding its cost and profit in each currency.
@@ -74,10 +102,10 @@ func (x exchangeRates) rowCosts(row *reports.Row) map[string]money.Decimal {
 	return all
 }
 
-// total returns the sum of amounts in the default currency, rounded to its minor unit. It returns nil
-// unless there are several currencies, and all have an exchange rate.
-func (x exchangeRates) total(amounts map[string]string) map[string]string {
-	if len(amounts) < 2 {
+// total returns the sum of amounts in the default currency, rounded to the given decimal places. It returns
+// nil if there is nothing to convert, or if an exchange rate is missing.
+func (x exchangeRates) total(amounts map[string]string, digits int) map[string]string {
+	if len(amounts) == 0 || len(amounts) == 1 && amounts[x.base] != "" {
 		return nil
 	}
 	var sum money.Decimal
@@ -88,7 +116,7 @@ func (x exchangeRates) total(amounts map[string]string) map[string]string {
 		}
 		sum = sum.Add(amountIn(amounts, currency).Mul(rate))
 	}
-	return map[string]string{x.base: money.Format(sum.Round(int32(iso4217.MinorDigits(x.base))))}
+	return map[string]string{x.base: money.Format(sum.Round(int32(digits)))}
 }
 
 // moneyColumns lists the amounts that rows can be sorted by.

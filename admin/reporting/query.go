@@ -24,6 +24,9 @@ type Query struct {
 	Zone         *time.Location // time zone of hours, days, weeks and months
 	Extended     bool           // whether the period is longer than the one that was requested
 	Compared     bool           // whether the report is compared with an earlier period
+	// PaidSales restricts the conversions to those of traffic that has costs in the period. It doesn't
+	// restrict the clicks.
+	PaidSales bool
 	// Sample is the sampling factor. The report counts one in every Sample visitors.
 	Sample int
 	// Limit is the maximum number of rows to list individually. The remaining rows are summed into
@@ -92,6 +95,9 @@ func (q *Query) ParseBy(text string) error {
 	}
 	return nil
 }
+
+// By returns the grouping in the form that [Query.ParseBy] accepts.
+func (q *Query) By() string { return strings.Join(q.by, ",") }
 
 // ParseFilter adds the filters in a list such as "country:DE,device:mobile".
 func (q *Query) ParseFilter(text string) error {

@@ -33,10 +33,10 @@ const (
 	// Cost is stored like a dimension, but reports sum it and can't group or filter by it.
 	Cost
 	Sub1
-	lastSub = Sub1 + maxSub - 1
+	LastSub = Sub1 + maxSub - 1
 
 	// Count is the number of IDs.
-	Count = lastSub + 1
+	Count = LastSub + 1
 )
 
 // maxSub is the number of sub-ID parameters, sub1 to sub20.
@@ -135,5 +135,5 @@ func Parameters() []string {
 func Summary() []string {
 	names := Names()
 	first := slices.Index(names, Sub1.Name())
-	return slices.Replace(names, first, first+maxSub, fmt.Sprintf("%s to %s", Sub1.Name(), lastSub.Name()))
+	return slices.Replace(names, first, first+maxSub, fmt.Sprintf("%s to %s", Sub1.Name(), LastSub.Name()))
 }

@@ -189,6 +189,7 @@ func (e *Engine) fromTallies(ctx context.Context, q Query, s *snapshot) (*Result
 		}
 	}
 	t.total.addCosts(&parts.total)
+	t.subIDs = parts.subIDs
 	result := t.result()
 	result.From, result.Behind = from, e.db.Behind(next)
 	if s.from.After(q.Since) && t.total.cost.Sign() != 0 {

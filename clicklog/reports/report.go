@@ -23,6 +23,7 @@ type report struct {
 	partners *partnerRules
 	rows     map[rowKey]*rowTally
 	total    rowTally
+	subIDs   uint32 // see Result.SubIDs
 
 	denseRows // click counts that have not been merged into rows yet
 	// ranking is nil until the report has too many rows. From then on, it tracks only the sizes of
@@ -212,6 +213,7 @@ func (r *report) merge(f *report) {
 		}
 	}
 	r.total.merge(&f.total)
+	r.subIDs |= f.subIDs
 	switch {
 	case r.ranking == nil:
 		r.ranking = f.ranking

@@ -18,6 +18,11 @@ func (r *report) addPart(p *columns.Part) error {
 	if err != nil {
 		return err
 	}
+	for id := dimension.Sub1; id <= dimension.LastSub; id++ {
+		if p.Varies(id.Name()) {
+			r.subIDs |= 1 << (id - dimension.Sub1)
+		}
+	}
 	aggregated, err := r.aggregate(s)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"turnout/clicklog/dimension"
 	"turnout/clicklog/reports/columns"
 	"turnout/clicklog/stats"
 	"turnout/internal/money"
@@ -27,6 +28,24 @@ type Result struct {
 	// CostsFrom is the time before which the clicks are counted but their cost parameters are
 	// missing. It is zero if none are missing.
 	CostsFrom time.Time `json:"costs_from,omitzero"`
+	// SubIDs has bit i set if a scanned column file has values for the dimension Sub1 + i.
+	SubIDs uint32 `json:"sub_ids,omitempty"`
+}
+
+// HasCostParameters reports whether any of the counted clicks has its cost from the parameter cost.
+func (s *Result) HasCostParameters() bool {
+	total, err := s.Total.decode()
+	return err == nil && total.cost.Sign() > 0
+}
+
+// SubIDs returns the names of the sub-IDs that occur in the column files from which the results were computed.
+func SubIDs(results []*Result) (names []string) {
+	for id := dimension.Sub1; id <= dimension.LastSub; id++ {
+		if slices.ContainsFunc(results, func(s *Result) bool { return s.SubIDs&(1<<(id-dimension.Sub1)) != 0 }) {
+			names = append(names, id.Name())
+		}
+	}
+	return names
 }
 
 type resultRow struct {
@@ -44,7 +63,7 @@ type resultRow struct {
 func (r *report) result() *Result {
 	r.truncate(MaxRows)
 	total := r.total
-	s := &Result{Format: resultFormat, Sample: 1, Rows: make([]resultRow, 0, len(r.rows)), Total: resultRow{decoded: &total}}
+	s := &Result{Format: resultFormat, Sample: 1, SubIDs: r.subIDs, Rows: make([]resultRow, 0, len(r.rows)), Total: resultRow{decoded: &total}}
 	for k, t := range r.rows {
 		s.Rows = append(s.Rows, resultRow{Label: k.label, Step: k.step, decoded: t})
 	}
