@@ -1,6 +1,11 @@
 package admin_test
 
 import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"io/fs"
+	"os"
 	"regexp"
 	"testing"
 )
@@ -28,5 +33,27 @@ func TestOnlyTheCurrentVersionOfTheConsoleIsCached(t *testing.T) {
 		if res := a.do(call{method: "GET", path: path, token: "-"}); res.status != 200 || res.header.Get("Cache-Control") != want {
 			t.Errorf("GET %s: status %d and Cache-Control %q, want 200 and %q", path, res.status, res.header.Get("Cache-Control"), want)
 		}
+	}
+}
+
+// The size is that of each file after compression, so that comments and clear names cost little.
+func TestConsoleStaysSmall(t *testing.T) {
+	const maxSize = 400_000
+	var compressed bytes.Buffer
+	files, w := os.DirFS("console"), gzip.NewWriter(nil)
+	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		b, readErr := fs.ReadFile(files, name)
+		w.Reset(&compressed)
+		_, err = w.Write(b)
+		return errors.Join(readErr, err, w.Close())
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if compressed.Len() > maxSize {
+		t.Errorf("the console's files have %d bytes with gzip, want at most %d", compressed.Len(), maxSize)
 	}
 }

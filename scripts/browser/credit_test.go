@@ -20,7 +20,7 @@ func TestOrdersAreCreditedByHand(t *testing.T) {
 	p.visit("store?name=shop")
 	p.click("Credit to…", "#1007")
 	p.fill("Credit to", "mia")
-	p.waitText("No partner has it now.", "mia gets this order, and earns 10% on it")
+	p.waitText("No partner has it now.", "mia gets this sale, and earns 10% on it")
 	p.click("Credit order")
 	p.waitText("Order #1007 is credited to mia.", "Credited by hand")
 	n.waitForCommissions("8.00")
@@ -44,7 +44,7 @@ func TestOrdersAreCreditedByHand(t *testing.T) {
 	p.click("Credit order")
 	p.waitFor(`find.control("Order number").ariaInvalid === "true"`)
 	p.fill("Order number", "1007")
-	p.waitText("No partner will earn a commission on this order.", "leo loses the commission of 16.00 USD.")
+	p.waitText("No partner will earn a commission on this sale.", "leo loses the commission of 16.00 USD.")
 	p.click("Credit order")
 	p.waitText("Order #1007 is credited to no partner.")
 

@@ -78,8 +78,10 @@ func TestReportsFilterSortAndExport(t *testing.T) {
 	p := openPage(t)
 	zone := p.useEveningZone()
 	p.signIn(n)
-	p.visit("reports", "To see a total and the ROI, set exchange rates")
-	p.waitFigure("profit", "100.00 EUR -40.00 USD")
+	p.visit("reports")
+	p.click("Amounts by currency")
+	p.waitText("100.00 EUR, -40.00 USD", "To see one total, set exchange rates")
+	p.waitFigure("profit", "100.00 EUR +1 more")
 	p.waitFor(`document.querySelector(".plot").ariaValueMax === "6"`) // "Last 7 days" has seven dates.
 
 	p.click("exchange rates")
@@ -91,24 +93,24 @@ func TestReportsFilterSortAndExport(t *testing.T) {
 		}
 		return nil
 	})
-	p.visit("reports")
+	p.visit("reports?columns=clicks,visitors,conversion_rate,earnings_per_click,cost_per_sale,roi", "include the sales of unpaid traffic")
 	p.click("Conversion rate")
 	for title, want := range map[string][]string{
 		"Link":               {"go/summer", "v1.2/hats", "Total"},
 		"Clicks":             {"1", "3", "4"},
 		"Visitors":           {"~1", "~3", "~4"},
 		"Conversion rate":    {"100.00%", "0.00%", "25.00%"},
-		"Earnings per click": {"100.00 EUR", "–", "25.00 EUR"},
+		"Earnings per click": {"≈ 110.00 USD", "–", "≈ 27.50 USD"},
 		"Cost per sale":      {"40.00 USD", "–", "40.00 USD"},
 		"ROI":                {"175%", "–", "175%"},
 	} {
 		p.wantColumn("Report", title, want...)
 	}
-	p.waitFigure("profit", "100.00 EUR -40.00 USD ≈ 70.00 USD")
+	p.waitFigure("profit", "≈ 70.00 USD")
 	p.click("Conversion rate")
 	p.wantColumn("Report", "Link", "v1.2/hats", "go/summer", "Total")
 	p.fill("Chart", "Revenue")
-	p.waitFor(`document.querySelector(".plot").ariaValueText.endsWith("Revenue in EUR: 100.00 EUR")`)
+	p.waitFor(`document.querySelector(".plot").ariaValueText.endsWith("Revenue in USD: ≈ 110.00 USD")`)
 	p.checkAccessibility("reports")
 
 	p.click("Filter")
@@ -144,7 +146,7 @@ func TestReportsFilterSortAndExport(t *testing.T) {
 	p.click("Apply")
 	p.wantColumn("Report", "Leads", "0", "0", "0", "0")
 	p.fill("Then by", "Day")
-	p.waitFor(`document.querySelector(".legend")?.innerText.includes("Germany in EUR")`)
+	p.waitFor(`document.querySelector(".legend")?.innerText.includes("Germany in USD")`)
 
 	location, err := time.LoadLocation(zone)
 	if err != nil {

@@ -113,7 +113,7 @@ func TestImportCosts(t *testing.T) {
 	for tab, name := range map[string]string{"Campaign": "winter", "Source": "google"} {
 		p.click(tab)
 		p.waitText(name)
-		if row := p.table("Costs")[0]; row[tab] != name || row["Cost"] != "40.00 USD" || row["Net profit"] != "60.00 USD" || row["ROI"] != "150%" {
+		if row := p.table("Costs")[0]; row[tab] != name || row["Ad costs"] != "40.00 USD" || row["After ad costs"] != "60.00 USD" || row["ROI"] != "150%" {
 			t.Errorf("the first row by %s is %q", tab, row)
 		}
 	}

@@ -56,7 +56,7 @@ func TestSalesAreFilteredAndExported(t *testing.T) {
 		return p.run(`return (await (await fetch(document.querySelector("a[download='sales.csv']").href)).text()).trim().split("\n").length - 1`)
 	}
 	p.visit("sales")
-	p.wantTerms(map[string]string{"Sales": "464", "Leads": "400", "Refunded or rejected": "400", "Revenue": "800.00 EUR 80.00 USD", "Commission": "80.00 EUR"})
+	p.wantTerms(map[string]string{"Sales": "464", "Leads": "400", "Refunded or rejected": "400", "Revenue": "800.00 EUR +1 more", "Commission": "80.00 EUR"})
 	if got := exportedRows(); got != "1264" {
 		t.Errorf("the export of all sales has %s rows, want 1264", got)
 	}
@@ -78,7 +78,7 @@ func TestSalesAreFilteredAndExported(t *testing.T) {
 	}
 	p.visit("sales?tag=hats")
 	p.fill("Status", "Leads")
-	p.wantTerms(map[string]string{"Sales": "0", "Leads": "400", "Revenue from leads": "40.00 USD"})
+	p.wantTerms(map[string]string{"Sales": "0", "Leads": "400", "Pending revenue": "40.00 USD"})
 	p.fill("Period", "Last month")
 	p.click("Clear filters")
 	p.fill("Order number or click ID", strings.ToUpper(shoes))
@@ -153,7 +153,7 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 	p.waitText("mia will see this reason")
 	p.fill("Reason", "Duplicate")
 	p.click("Save")
-	p.waitText("This order was already counted.")
+	p.waitText("This sale was already counted.")
 	n.call("PUT", "/v1/stores/shop", `{"kind":"shopify","secret":"`+storeSecret+`"}`)
 	order := shopifyOrder{ID: 1003, Subtotal: 5000, Coupon: "MIA10"}
 	n.sendOrder("shop", order)
@@ -165,11 +165,11 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 	p = openPage(t)
 	p.signInAs(n, n.createToken(`{"partner":"mia"}`))
 	p.click("Orders")
-	p.wantColumn("Sales", "Status", "Sale", "Refunded", "Duplicate This order was already counted.", "Refunded")
+	p.wantColumn("Sales", "Status", "Sale", "Refunded", "Duplicate This sale was already counted.", "Refunded")
 	p.wantColumn("Sales", "Revenue", "70.00 USD", "50.00 USD", "80.00 USD", "150.00 USD")
 	p.checkAccessibility("portal-rejected")
 	p.click("Clicks")
-	p.waitText("Coupon (no click)")
+	p.waitText("without a known click")
 	p.waitGone("Direct")
 }
 

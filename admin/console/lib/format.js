@@ -41,6 +41,12 @@ export function amount(decimal, currency) {
   return `${whole.replace(/\B(?=(\d{3})+$)/g, ",")}${digits && `.${digits}`}${currency ? ` ${currency}` : ""}`;
 }
 
+/** rounded rounds amounts by currency to their minor units. It is for averages, which no one is paid. */
+export function rounded(amounts) {
+  const round = (decimal, currency) => formatOf("NumberFormat", "en", { useGrouping: false, maximumFractionDigits: minorDigits(currency) }).format(decimal);
+  return amounts && Object.fromEntries(Object.entries(amounts).map(([currency, decimal]) => [currency, round(decimal, currency)]));
+}
+
 /** money formats amounts by currency, such as { USD: "5", EUR: "7.5" }. Different currencies are never added up. */
 export const money = (amounts) => Object.entries(amounts ?? {}).map(([currency, decimal]) => amount(decimal, currency)).join(", ") || missing;
 

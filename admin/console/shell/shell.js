@@ -10,6 +10,7 @@ import { Empty, HelpContext, Page } from "../ui/page.js";
 import { Toasts } from "../ui/toast.js";
 import { ConnectionNotice, useHealthPolling } from "./health.js";
 import { Brand, Navigation } from "./navigation.js";
+import { SearchButton } from "./search.js";
 import { useUnsavedGuard } from "./unsaved.js";
 import { InvitationNotice } from "./signin.js";
 
@@ -72,6 +73,7 @@ export function Shell({ user }) {
         <a class="skip" href="#main" onClick=${skip}>Skip to content</a>
         <div class="sidebar-header">
           <${Brand} />
+          <${SearchButton} user=${user} onOpen=${() => setMenuOpen(false)} />
           <button type="button" class="quiet menu-button" aria-label="Menu" aria-expanded=${menuOpen} onClick=${() => setMenuOpen(!menuOpen)}>
             <${Icon} name=${menuOpen ? "close" : "menu"} />
           </button>

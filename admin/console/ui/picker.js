@@ -3,7 +3,8 @@ import { html, useId, useLayoutEffect, useRef, useState } from "../lib/preact.js
 
 const maxShown = 100;
 
-const fold = (text) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().trim();
+/** fold removes the case and the accents of a text, for searching. */
+export const fold = (text) => text.normalize("NFD").replace(/\p{M}/gu, "").toLowerCase().trim();
 
 // search returns the options that contain text. Exact matches come first, and then labels that start with the text.
 function search(options, text) {
@@ -16,14 +17,14 @@ function search(options, text) {
 
 /**
  * Picker is a searchable list. Each option is [value, label, detail], and onPick receives the value. onSearch receives the search text, so that the
- * caller can load more options.
+ * caller can load more options. With filtered, the caller does the searching, and all options are shown.
  */
-export function Picker({ label, options, onPick, onSearch, loading }) {
+export function Picker({ label, options, onPick, onSearch, loading, filtered }) {
   const [text, setText] = useState("");
   const [position, setPosition] = useState(0);
   const id = useId();
   const input = useRef();
-  const matches = search(options, text);
+  const matches = filtered ? options : search(options, text);
   const shown = matches.slice(0, maxShown);
   const active = Math.min(position, shown.length - 1);
   useLayoutEffect(() => input.current.focus(), []);
@@ -35,7 +36,7 @@ export function Picker({ label, options, onPick, onSearch, loading }) {
   };
   const handleKey = (event) => {
     const move = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (!move && event.key !== "Enter") return;
+    if (event.isComposing || (!move && event.key !== "Enter")) return;
     event.preventDefault();
     if (shown.length === 0) return;
     if (move) {

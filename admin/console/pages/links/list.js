@@ -12,7 +12,7 @@ import { PeriodPicker, readPeriod } from "../../ui/period.js";
 import { PublicAddressNotice } from "../../ui/public-address.js";
 import { openQRDialog } from "../../ui/qr.js";
 import { Table } from "../../ui/table.js";
-import { Money } from "../../ui/values.js";
+import { MeasureValue } from "../reports/measures.js";
 import { Warnings } from "../reports/notes.js";
 import { ExportDialog } from "./export.js";
 import { ListFilters, useSearchText } from "./list-filters.js";
@@ -73,7 +73,7 @@ function listColumns(links, report, user) {
     links.some((link) => link.tags.length > 0) && { title: "Tags", phone: "hidden", cell: (link) => link.tags.length > 0 && html`<${Tags} tags=${link.tags} />` },
     figure("Clicks", (row) => count(row?.clicks ?? 0)),
     figure("Sales", (row) => count(row?.sales ?? 0)),
-    figure("Revenue", (row) => html`<${Money} amounts=${row?.revenue} />`),
+    figure("Revenue", (row) => html`<${MeasureValue} row=${row ?? {}} name="revenue" />`),
     { title: "Actions", hideTitle: true, class: "actions", phone: "end", cell: (link) => html`<${LinkActions} link=${link} user=${user} />` },
   ];
 }

@@ -20,7 +20,7 @@ const searchedRecords = 10_000;
 const verdicts = [["", "All traffic"], ["valid", "Valid clicks"], ["suspect", "Suspect clicks"], ["invalid", "Invalid clicks"]];
 const verdictBadges = { valid: ["good", "Valid"], suspect: ["warning", "Suspect"], invalid: ["bad", "Invalid"] };
 const kinds = { bot: "Bot", preview: "Link preview", prefetch: "Prefetch", head: "HEAD request", miss: "No such link" };
-const statuses = { sale: "Sale", lead: "Lead", rejected: "Rejected" };
+const statuses = { sale: "Sale", lead: "Lead" };
 
 const exactTime = (time) => `${day(time) === day(Date.now()) ? "" : `${day(time)} `}${clock(time, { second: "2-digit" })}`;
 
@@ -33,13 +33,25 @@ function Referrer({ address }) {
   return html`<span title=${address}>${(URL.canParse(address) && new URL(address).host.replace(/^www\./, "")) || address}</span>`;
 }
 
+// describeSale returns what a record changed about a sale. Records don't say why, so a refund can't be told from a cancellation or a correction.
+function describeSale(record) {
+  const [before, after] = [amount(record.previous_payout, record.previous_currency), amount(record.payout, record.currency)];
+  const wasCounted = Object.hasOwn(statuses, record.previous_status);
+  if (record.status === "rejected") return wasCounted ? `Refunded or canceled: ${before}` : "Rejected";
+  const status = statuses[record.status];
+  if (record.status !== record.previous_status) return `${status} ${after}`;
+  if (before === after) return `${status} updated`;
+  const isRefund = record.store && record.currency === record.previous_currency && Number(record.payout) < Number(record.previous_payout);
+  return `${isRefund ? "Refund" : "Amount changed"}: ${before} → ${after}`;
+}
+
 function Outcome({ record, policy }) {
   const isSale = record.type === "conversion";
   if (!isSale && record.kind !== "click") return html`<${Badge}>${kinds[record.kind] ?? record.kind}${record.count && ` × ${count(record.count)}`}<//>`;
   const [tone, verdict] = verdictBadges[record.verdict];
-  const notes = [isSale && record.txid && `Order ${record.txid}`, ...record.reasons.map((name) => describeSignal(name, policy))].filter(Boolean);
+  const notes = [isSale && record.txid && `Order ${record.order_number || record.txid}`, ...record.reasons.map((name) => describeSignal(name, policy))].filter(Boolean);
   return html`
-    ${isSale && html`<${Badge} tone="info">${statuses[record.status]} ${amount(record.payout, record.currency)}<//> `}
+    ${isSale && html`<${Badge} tone="info">${describeSale(record)}<//> `}
     ${(!isSale || record.verdict !== "valid") && html`<${Badge} tone=${tone}>${verdict}<//>`}
     ${notes.length > 0 && html`<div class="note">${notes.join(". ")}</div>`}`;
 }
@@ -59,10 +71,10 @@ export default function Clicks({ params, user }) {
 
   const columns = [
     { title: "Link", cell: (record) => html`<${RecordLink} record=${record} user=${user} />` },
-    { title: "Time", class: "nowrap", cell: (record) => html`<${Time} value=${record.time} format=${exactTime} />` },
-    { title: "Visitor", cell: describeVisitor },
-    { title: "Referrer", cell: (record) => html`<${Referrer} address=${record.referrer} />` },
-    { title: "Result", cell: (record) => html`<${Outcome} record=${record} policy=${policy} />` },
+    { title: "Time", class: "nowrap", phone: "end", cell: (record) => html`<${Time} value=${record.time} format=${exactTime} />` },
+    { title: "Visitor", phone: "untitled", cell: describeVisitor },
+    { title: "Referrer", phone: "hidden", cell: (record) => (record.kind || record.referrer) && html`<${Referrer} address=${record.referrer} />` },
+    { title: "Result", phone: "untitled", cell: (record) => html`<${Outcome} record=${record} policy=${policy} />` },
   ];
   const [tone, state] = paused ? ["", "Paused"] : live.connected ? ["good", "Live"] : ["warning", "Connecting…"];
   const actions = html`<${Button} onClick=${() => setSnapshot(paused ? null : { key, records: live.records })}>${paused ? "Resume" : "Pause"}<//>`;

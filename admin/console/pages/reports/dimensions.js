@@ -16,6 +16,11 @@ export const dimensions = new Map([
   }),
 ]);
 
+/** dimensionOptions returns the dimensions to choose from, each as [name, title]. If used is given, it lists the only sub-IDs to offer. */
+export function dimensionOptions(used) {
+  return [...dimensions].filter(([name]) => !used || !name.startsWith("sub") || used.includes(name)).map(([name, { title }]) => [name, title]);
+}
+
 /** isTime reports whether a dimension is a unit of time. */
 export const isTime = (name) => dimensions.get(name)?.kind === "time";
 
@@ -27,6 +32,10 @@ const emptyLabels = {
 const withoutClick = new Map([
   ["(unknown)", "Click not known"], ["(coupon)", "Coupon (no click)"], ["(no click)", "Added manually (no click)"], ["(earnings)", "Imported earnings"],
 ]);
+
+/** lacksClick reports whether a value stands for revenue without a click, and is therefore not a country, a device and so on. */
+export const lacksClick = (value) => withoutClick.has(value);
+
 const languageNames = new Intl.DisplayNames("en", { type: "language", languageDisplay: "standard" });
 
 /** valueLabel returns the text for a value of a dimension. Hours are shown in the time zone tz. */

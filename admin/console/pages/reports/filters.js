@@ -14,7 +14,7 @@ import { Loaded } from "../../ui/page.js";
 import { searchLinks } from "../../ui/pick-dialog.js";
 import { Picker } from "../../ui/picker.js";
 import { toastError } from "../../ui/toast.js";
-import { dimensions, isSelectable, isTime, possibleSlugs, valueLabel } from "./dimensions.js";
+import { dimensionOptions, dimensions, isSelectable, isTime, possibleSlugs, valueLabel } from "./dimensions.js";
 import { CountryCredit } from "./notes.js";
 
 const prefixTitle = "Link starts with";
@@ -78,11 +78,11 @@ function PrefixForm({ filters, close }) {
 }
 
 function FilterDialog(props) {
-  const { filters, close } = props;
+  const { filters, subIDs, close } = props;
   const [name, setName] = useState("");
   const [text, setText] = useState("");
   const options = [
-    ...[...dimensions].filter(([key]) => !isTime(key)).map(([key, { title }]) => [key, title]).toSpliced(3, 0, ["prefix", prefixTitle]),
+    ...dimensionOptions(subIDs).filter(([key]) => !isTime(key)).toSpliced(3, 0, ["prefix", prefixTitle]),
     ...(text.length > 1 ? countryOptions.map(([code, country]) => [code, country, "Country"]) : []),
   ];
   const pick = (value) => (dimensions.has(value) || value === "prefix" ? setName(value) : close(withFilter(filters, "country", value)));
@@ -94,10 +94,10 @@ function FilterDialog(props) {
     <//>`;
 }
 
-/** Filters shows the active filters, and a button that adds one. */
-export function Filters({ filters, period, user }) {
+/** Filters shows the active filters, and a button that adds one. subIDs is as for dimensionOptions. */
+export function Filters({ filters, period, subIDs, user }) {
   const add = async () => {
-    const changed = await openDialog((close) => html`<${FilterDialog} filters=${filters} period=${period} user=${user} close=${close} />`);
+    const changed = await openDialog((close) => html`<${FilterDialog} filters=${filters} period=${period} subIDs=${subIDs} user=${user} close=${close} />`);
     if (changed) setParams(changed);
   };
   const chip = ([name, value = ""]) => html`

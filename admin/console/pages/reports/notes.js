@@ -1,13 +1,13 @@
 // These components add remarks to a report.
 import { get } from "../../lib/api.js";
-import { dateTime, sentence } from "../../lib/format.js";
+import { dateTime, money, sentence } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { session } from "../../lib/session.js";
 import { Notice } from "../../ui/page.js";
 import { ExternalLink } from "../../ui/values.js";
-import { currenciesOf, hasAny } from "./measures.js";
+import { amountsOf, currenciesOf, measures } from "./measures.js";
 
 /** Warnings lists what is missing from a report, and from the report that it is compared with. Times are shown in the report's time zone. */
 export function Warnings({ report, previous }) {
@@ -18,18 +18,33 @@ export function Warnings({ report, previous }) {
   return html`<${Notice} tone="warning"><strong>These numbers are incomplete.</strong> ${warnings.map(localize).join(" ")}<//>`;
 }
 
-/** CurrencyNote explains a profit that is in several currencies. */
-export function CurrencyNote({ total }) {
-  const currencies = currenciesOf([total], "profit");
-  if (currencies.length < 2 || !(hasAny(total, "cost") || hasAny(total, "commission"))) return null;
-  const address = href("settings", { section: "conversions", rates: currencies.join() });
-  const rates = session.get().can.readSettings ? html`<a href=${address}>exchange rates</a>` : "exchange rates";
-  if (total.converted_profit) return html`<p class="note">Amounts marked ≈ are totals of all currencies at your current ${rates}.</p>`;
-  return html`<p class="note">Profit is shown per currency. To see a total and the ROI, set ${rates} for all currencies.</p>`;
+/** CurrencyDetails lists the currencies behind the headline figures of a total. names are those of the measures. */
+export function CurrencyDetails({ total, names }) {
+  const mixed = names.filter((name) => measures[name].kind === "money" && (total.converted?.[name] || currenciesOf([total], name).length > 1));
+  if (mixed.length === 0) return null;
+  const user = session.get();
+  const address = href("settings", { section: "conversions", rates: [...new Set(mixed.flatMap((name) => currenciesOf([total], name)))].join() });
+  const rates = user.can.readSettings ? html`<a href=${address}>exchange rates</a>` : "exchange rates";
+  const advice = mixed.every((name) => total.converted?.[name])
+    ? html`Amounts marked ≈ are converted at your current ${rates}.`
+    : html`To see one total, set ${rates} for all currencies.`;
+  return html`
+    <details class="currencies note">
+      <summary>Amounts by currency</summary>
+      ${mixed.map((name) => html`<p><strong>${measures[name].title}:</strong> ${money(amountsOf(total, name))}</p>`)}
+      ${!user.partner && html`<p>${advice}</p>`}
+    </details>`;
 }
 
-/** CountryCredit shows the link that the license of the country database requires next to its data. */
-export function CountryCredit() {
-  const credit = useLoad((signal) => get("/v1/geoip", {}, { signal })).data?.credit;
+/**
+ * CountryCredit shows the link that the license of the country database requires next to its data. If there is no database, and the rows of a report
+ * have clicks from unknown countries, it says how to get one.
+ */
+export function CountryCredit({ rows = [] }) {
+  const { source, credit } = useLoad((signal) => get("/v1/geoip", {}, { signal })).data ?? {};
+  if (source === "none" && rows.some((row) => row.country === "(none)" && row.clicks > 0)) {
+    const link = session.get().can.admin && html`<a href=${href("settings", { section: "data" })}>Set one up</a>`;
+    return html`<p class="note">Countries are unknown without a country database. ${link}</p>`;
+  }
   return credit && html`<p class="note"><${ExternalLink} href=${credit.url}>${credit.text}<//></p>`;
 }

@@ -6,19 +6,18 @@ import { Dialog, openDialog } from "../../ui/dialog.js";
 import { CheckboxField, FieldError, Form, useForm } from "../../ui/form.js";
 import { Table } from "../../ui/table.js";
 import { clickFilters } from "./click-stream.js";
-import { dimensions, isSelectable, isTime, namedLinkHref, valueLabel } from "./dimensions.js";
+import { dimensions, isSelectable, isTime, lacksClick, namedLinkHref, valueLabel } from "./dimensions.js";
 import { conditionsOf, withFilter } from "./filters.js";
-import { Change, hasAny, measures, MeasureValue, usualMeasures } from "./measures.js";
+import { Change, measures, MeasureValue, usualMeasures } from "./measures.js";
 
 // More columns than this don't fit on the screen of a laptop.
-const maxUsualColumns = 10;
+const maxUsualColumns = 9;
 
 /** readColumns returns the measures that the address lists, or else those that suit the report's total. */
 export function readColumns(params, total) {
   const listed = (params.get("columns") ?? "").split(",");
-  const spent = hasAny(total, "cost") || hasAny(total, "commission");
-  const suitable = [...usualMeasures(total), "conversion_rate", "earnings_per_click", ...(spent ? ["cost_per_sale", "roi"] : [])];
-  const omitted = suitable.length > maxUsualColumns ? ["visitors", "cost_per_sale"] : [];
+  const suitable = [...usualMeasures(total), "conversion_rate", "earnings_per_click"];
+  const omitted = suitable.length > maxUsualColumns ? ["visitors"] : [];
   const usual = [...suitable.filter((name) => !omitted.includes(name)), params.get("sort")];
   const among = (names) => Object.keys(measures).filter((name) => names.includes(name));
   return among(listed).length > 0 ? among(listed) : among(usual);
@@ -68,6 +67,7 @@ function flaggedClicksHref(verdict, row, { report, filters, user }) {
 }
 
 function rowLabel(name, row, report) {
+  if (lacksClick(row[name])) return html`<em class="muted">${valueLabel(name, row[name])}</em>`;
   const split = name === "variant" && report.splits?.find((candidate) => !row.link || candidate.link === row.link);
   const variant = split && split.variants.find(({ id }) => String(id) === row.variant);
   return variant?.name || valueLabel(name, row[name], report.tz);
@@ -98,9 +98,12 @@ export function ReportTable({ columns, sort, ...context }) {
     },
   });
   const changeSort = ({ key, descending }) => setParams({ sort: key, order: descending ? "desc" : "asc" });
+  // Sales without a click follow the real values, so that the rows still add up to the total.
+  const hasNoValue = (row) => report.by.length === 1 && lacksClick(row[report.by[0]]);
+  const rows = report.rows.toSorted((a, b) => hasNoValue(a) - hasNoValue(b));
   return html`
     <div class="report">
-      <${Table} label="Report" scroll columns=${[...report.by.map(dimensionColumn), ...columns.map(measureColumn)]} rows=${report.rows}
+      <${Table} label="Report" scroll columns=${[...report.by.map(dimensionColumn), ...columns.map(measureColumn)]} rows=${rows}
         total=${{ ...report.total, previous: report.previous, isTotal: true }} sort=${sort} onSort=${changeSort} />
     </div>`;
 }

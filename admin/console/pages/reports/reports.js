@@ -2,17 +2,18 @@ import { download, get } from "../../lib/api.js";
 import { count, dateTime } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
-import { setParams } from "../../lib/router.js";
+import { href, setParams } from "../../lib/router.js";
+import { mayOpen, pages } from "../../pages.js";
 import { Button } from "../../ui/button.js";
 import { CheckboxField, SelectField } from "../../ui/form.js";
 import { ExportMenu } from "../../ui/menu.js";
 import { Card, Empty, Loaded, Page } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
 import { toast } from "../../ui/toast.js";
-import { dimensions, isTime } from "./dimensions.js";
+import { dimensionOptions, dimensions, isTime } from "./dimensions.js";
 import { conditionsOf, Filters, readFilters } from "./filters.js";
-import { measures, usualMeasures } from "./measures.js";
-import { CountryCredit, CurrencyNote, Warnings } from "./notes.js";
+import { hasAny, measures, usualMeasures } from "./measures.js";
+import { CountryCredit, Warnings } from "./notes.js";
 import { ReportChart, useChart } from "./report-chart.js";
 import { chooseColumns, readColumns, ReportTable } from "./report-table.js";
 import { SplitVerdict } from "./split.js";
@@ -47,8 +48,11 @@ async function exportReport(query, format) {
   if (headers.has("Turnout-Warning")) toast("The exported numbers are incomplete.", { tone: "bad" });
 }
 
-function Grouping({ by: [first, second] }) {
-  const options = [...dimensions].map(([name, { title }]) => [name, title]);
+// usedSubIDs returns the sub-IDs that are worth offering with a report, or undefined if they aren't known.
+const usedSubIDs = (report, user) => (user.bound ? undefined : [...(report?.sub_ids ?? []), ...(report?.by ?? [])]);
+
+function Grouping({ by: [first, second], subIDs }) {
+  const options = dimensionOptions(subIDs);
   const change = (...names) => setParams({ by: canCombine(...names) ? names.join() : names[0], sort: "", order: "", limit: "" });
   return html`
     <${SelectField} label="Group by" options=${options} value=${first} onChange=${(name) => change(name, second)} />
@@ -89,7 +93,7 @@ function TableCard({ report, options, params, user }) {
   return html`
     <${Card} flush>
       <div class="toolbar inline-fields">
-        <${Grouping} by=${options.by} />
+        <${Grouping} by=${options.by} subIDs=${usedSubIDs(report, user)} />
         <${Button} icon="settings" onClick=${() => chooseColumns(columns)}>Columns<//>
       </div>
       ${report.splits?.slice(0, 10).map((split) => html`<${SplitVerdict} split=${split} named=${report.by.includes("link")} />`)}
@@ -101,8 +105,12 @@ function TableCard({ report, options, params, user }) {
       ${isCut && html`<p class="note">Rows after the first ${count(options.limit)} are combined as “Other”. An export has up to ${count(rowLimits.file)} rows.</p>`}
       ${columns.includes("visitors") && html`<p class="note">Visitors (~) are estimates.</p>`}
       ${report.by.includes("tag") && html`<p class="note">A link with several tags is in several rows, but counts once in the total.</p>`}
-      <${CurrencyNote} total=${report.total} />
-      ${hasCountries && html`<${CountryCredit} />`}
+      ${hasAny(report.total, "cost") && (columns.includes("roi") || columns.includes("cost_per_sale")) && html`
+        <p class="note">
+          ROI and cost per sale include the sales of unpaid traffic here.
+          ${mayOpen(pages.costs, user) && html` <a href=${href("costs", options.period.params)}>See paid traffic only</a>`}
+        </p>`}
+      ${hasCountries && html`<${CountryCredit} rows=${report.rows} />`}
     </div>`;
 }
 
@@ -118,7 +126,7 @@ export default function Reports({ params, user }) {
     <${Page} title="Reports" actions=${actions}>
       <div class="row">
         <${PeriodPicker} period=${period} zone />
-        <${Filters} filters=${filters} period=${period} user=${user} />
+        <${Filters} filters=${filters} period=${period} subIDs=${usedSubIDs(result.data, user)} user=${user} />
         <div class="compare">
           <${CheckboxField} label="Compare with an earlier period" value=${query.compare} onChange=${(on) => setParams({ compare: on && "previous" })} />
         </div>

@@ -42,5 +42,5 @@ export function SplitResults({ report, link }) {
   return html`
     <${SplitVerdict} split=${split} link=${link} />
     <${Table} label="Variants" columns=${columns} rows=${split.variants} rowKey=${(variant) => variant.id} />
-    <p class="note">Renewals, sales from invalid clicks, and coupon orders without a click don't count as sales here.</p>`;
+    <p class="note">Renewals, sales from invalid clicks, and coupon sales without a click don't count as sales here.</p>`;
 }

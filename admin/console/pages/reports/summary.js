@@ -1,11 +1,11 @@
 import { get } from "../../lib/api.js";
-import { count, money, percent, plural } from "../../lib/format.js";
+import { count, percent, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
 import { route, setParams } from "../../lib/router.js";
 import { Card, Loaded } from "../../ui/page.js";
 import { Change, hasAny, measures, MeasureValue, usualMeasures } from "./measures.js";
-import { CurrencyNote, Warnings } from "./notes.js";
+import { CurrencyDetails, Warnings } from "./notes.js";
 import { comparisonOf, Timeline } from "./timeline.js";
 
 /** refreshInterval returns how often to reload the reports of a period, in milliseconds. Only short periods that are in progress are reloaded. */
@@ -26,13 +26,10 @@ async function loadSummary(period, query, signal) {
 
 function detailOf(total, name) {
   if (name === "visitors") return "estimated";
-  if (name === "conversions") {
-    const rate = total.conversion_rate > 0 && `${percent(total.conversion_rate, 2)} of clicks`;
-    return [rate, total.coupon_conversions > 0 && `${count(total.coupon_conversions)} by coupon`].filter(Boolean).join(", ");
-  }
-  if (name === "conversion_rate" && total.click_conversions !== total.conversions) return `${plural(total.click_conversions, "order")} from clicks`;
-  if (name === "revenue" && hasAny(total, "pending_revenue")) return `${money(total.pending_revenue)} pending`;
-  if ((name === "profit" || name === "net_profit") && total.roi !== undefined) return `ROI ${percent(total.roi, 0)}`;
+  if (name === "sales" && total.conversion_rate > 0 && total.leads === 0) return `${percent(total.conversion_rate, 2)} conversion rate`;
+  if (name === "conversion_rate" && total.click_conversions !== total.conversions) return `${count(total.click_conversions)} from clicks`;
+  if (name === "revenue" && hasAny(total, "pending_revenue")) return html`<${MeasureValue} row=${total} name="pending_revenue" headline /> pending`;
+  if (name === "profit" || name === "net_profit") return "before cost of goods";
   return null;
 }
 
@@ -43,11 +40,12 @@ export function Figures({ total, previous, names, selected }) {
       ${names.map((name) => html`
         <button type="button" class="figure" data-measure=${name} title=${measures[name].hint} aria-pressed=${name === selected}
           onClick=${() => setParams({ chart: name }, { replace: true })}>
-          <span class="figure-title">${measures[name].title} <${Change} row=${total} previous=${previous} name=${name} /></span>
-          <span class="stat-value"><${MeasureValue} row=${total} name=${name} /></span>
-          <span class="figure-detail">${detailOf(total, name)}</span>
+          <span class="figure-title">${measures[name].title}</span>
+          <span class="stat-value"><${MeasureValue} row=${total} name=${name} headline /></span>
+          <span class="figure-detail"><${Change} row=${total} previous=${previous} name=${name} /> ${detailOf(total, name)}</span>
         </button>`)}
-    </div>`;
+    </div>
+    <${CurrencyDetails} total=${total} names=${[...names, "pending_revenue"]} />`;
 }
 
 function InvalidNote({ invalid, href }) {
@@ -79,8 +77,7 @@ export function SummaryCard({ result, measures: wanted, title, actions, invalidH
             : html`<${Timeline} report=${report} end=${end} measure=${selected} previous=${curve} />`}
           <div class="notes">
             ${previous.rows.length > 0 && html`<p class="note">Compared with ${curve.label}${end > Date.now() && ", up to the same time of day"}.</p>`}
-            <${InvalidNote} invalid=${report.total.invalid} href=${invalidHref} />
-            <${CurrencyNote} total=${report.total} />
+            ${names.includes("clicks") && html`<${InvalidNote} invalid=${report.total.invalid} href=${invalidHref} />`}
             ${children}
           </div>`;
       }}<//>

@@ -5,7 +5,7 @@ import { html } from "../../lib/preact.js";
 import { TimeChart } from "../../ui/chart.js";
 import { dateRange } from "../../ui/period.js";
 import { isTime, valueLabel } from "./dimensions.js";
-import { currenciesOf, measures, measureText } from "./measures.js";
+import { currenciesOf, inMainCurrency, measures, measureText } from "./measures.js";
 
 const maxSteps = 10_000;
 const emptyRow = Object.fromEntries(Object.keys(measures).filter((name) => measures[name].kind === "count").map((name) => [name, 0]));
@@ -41,19 +41,20 @@ function axisLabel(unit, step, tz, stepCount) {
 
 // toSeries returns the values of a measure in each step. A step without a row counts as zero, unless it is in the future or the measure is a quotient.
 function toSeries({ name, rows, steps, unit, measure, currency }) {
-  const byStep = new Map(rows.map((row) => [unit === "hour" ? Date.parse(row.hour) : row[unit], row]));
+  const byStep = new Map(rows.map((row) => [unit === "hour" ? Date.parse(row.hour) : row[unit], inMainCurrency(row)]));
   const filled = steps.map((step) => byStep.get(step.key) ?? (step.start <= Date.now() ? emptyRow : null));
   const isQuotient = measures[measure].kind === "ratio" || measure.includes("_per_");
   const values = filled.map((row) => {
     const value = measures[measure].kind === "money" ? row?.[measure]?.[currency] : row?.[measure];
     return value === undefined && row && !isQuotient ? 0 : value && Number(value);
   });
-  return { name, values, texts: filled.map((row) => row && measureText(row, measure, currency)) };
+  return { name, values, texts: filled.map((row) => row && `${row.converted?.[measure]?.[currency] ? "≈ " : ""}${measureText(row, measure, currency)}`) };
 }
 
 /**
- * Timeline draws a measure of a report by time, up to the time end. Money has one line per currency. previous is an optional { report, label, end } to
- * compare the first line with. Alternatively, groups replaces the report's rows with several lines, each of which is { name, rows }.
+ * Timeline draws a measure of a report by time, up to the time end. Currencies without an exchange rate each have a line.
+ * previous is an optional { report, label, end } to compare the first line with.
+ * Alternatively, groups replaces the report's rows with several lines, each of which is { name, rows }.
  */
 export function Timeline({ report, end, measure, previous, groups }) {
   const unit = report.by.find(isTime);
@@ -64,7 +65,7 @@ export function Timeline({ report, end, measure, previous, groups }) {
     label: axisLabel(unit, step, report.tz, steps.length), title: stepTitle(step), unfinished: step.start <= Date.now() && Date.now() < Math.min(step.end, end),
   }));
   const lines = (groups ?? [{ name: title, rows: report.rows }]).flatMap((group) => {
-    const currencies = kind === "money" ? currenciesOf(group.rows, measure) : [];
+    const currencies = kind === "money" ? currenciesOf(group.rows.map(inMainCurrency), measure) : [];
     if (currencies.length === 0) return [group];
     return currencies.map((currency) => ({ ...group, currency, name: `${group.name} in ${currency}` }));
   });

@@ -33,7 +33,7 @@ function AddSaleDialog({ close }) {
   return html`
     <${Dialog} title="Add a sale" onClose=${close}>
       <${Form} form=${form} submit="Add sale" onSubmit=${add} onCancel=${close}>
-        <p class="muted">Add an order that no store or network has reported, such as a phone order. It will be dated today.</p>
+        <p class="muted">Add a sale that no store or network has reported, such as a phone order. It will be dated today.</p>
         <${TextField} name="txid" label="Order number" maxlength="128" required=${credit !== "click"} autofocus
           hint=${credit !== "click" && "If a store has reported this number, that order is credited instead, with the store's amounts."} />
         <div class="fields">
@@ -41,7 +41,7 @@ function AddSaleDialog({ close }) {
           <${CurrencyField} name="currency" none=${usual} />
         </div>
         <${SelectField} name="status" label="Status" options=${statusOptions.slice(0, 2)}
-          hint="A lead is an order that isn't paid or confirmed yet. It earns no commission." />
+          hint="A lead is a sale that isn't paid or confirmed yet. It earns no commission." />
         <${SelectField} name="credit" label="Credit it to" options=${creditOptions} hint=${creditHints[credit]} />
         ${credit === "click"
           ? html`<${TextField} name="click_id" label="Click ID" required />`

@@ -23,15 +23,15 @@ async function findSale(store, order, signal) {
 }
 
 function describeGain(partner, sale) {
-  if (!partner) return "No partner will earn a commission on this order.";
-  if (partner.name === sale?.partner) return `${partner.name} keeps this order.`;
+  if (!partner) return "No partner will earn a commission on this sale.";
+  if (partner.name === sale?.partner) return `${partner.name} keeps this sale.`;
   const terms = termsOf(partner.settings);
-  if (!terms) return `${partner.name} gets this order. They have no commission rate now.`;
-  return `${partner.name} gets this order, and earns ${rateOf(terms)} on it, unless they had another rate at the time of the sale.`;
+  if (!terms) return `${partner.name} gets this sale. They have no commission rate now.`;
+  return `${partner.name} gets this sale, and earns ${rateOf(terms)} on it, unless they had another rate at the time of the sale.`;
 }
 
 function describeLoss({ partner, commission = "", commission_currency: currency, review }) {
-  if (!/[1-9]/.test(commission) || review === "rejected") return `${partner} loses this order.`;
+  if (!/[1-9]/.test(commission) || review === "rejected") return `${partner} loses this sale.`;
   return `${partner} loses the commission of ${amount(commission, currency)}. If you have already paid it, their next statement gets a negative line.`;
 }
 

@@ -11,7 +11,8 @@ import { Card, Empty, Loaded, Notice, Page, Stats } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
 import { pick } from "../../ui/pick-dialog.js";
 import { toast } from "../../ui/toast.js";
-import { Money } from "../../ui/values.js";
+import { MeasureValue } from "../reports/measures.js";
+import { CurrencyDetails } from "../reports/notes.js";
 import { openAddSaleDialog } from "./add.js";
 import { loadUnresolved } from "./postback-log.js";
 import { orderName, saleHref, SalesTable } from "./table.js";
@@ -59,15 +60,18 @@ function Toolbar({ params, filters, period, user }) {
 
 function Totals({ totals }) {
   const pending = Object.keys(totals.pending_revenue).length > 0;
+  const figure = (name) => html`<${MeasureValue} row=${totals} name=${name} headline />`;
   const items = [
     { label: "Sales", value: count(totals.sales) },
+    { label: "Revenue", value: figure("revenue"), detail: pending ? "After refunds, with leads" : "After refunds" },
+    { label: "Commission", value: figure("commission") },
     { label: "Leads", value: count(totals.leads) },
+    pending && { label: "Pending revenue", value: figure("pending_revenue") },
     { label: "Refunded or rejected", value: count(totals.rejected) },
-    { label: "Revenue", value: html`<${Money} amounts=${totals.revenue} />`, detail: pending && "Including leads" },
-    pending && { label: "Revenue from leads", value: html`<${Money} amounts=${totals.pending_revenue} />` },
-    { label: "Commission", value: html`<${Money} amounts=${totals.commission} />` },
   ];
-  return html`<div class="sale-totals"><${Stats} items=${items} /></div>`;
+  return html`
+    <div class="sale-totals" role="region" aria-label="Totals" tabindex="0"><${Stats} items=${items} /></div>
+    <${CurrencyDetails} total=${totals} names=${["revenue", "commission", "pending_revenue"]} />`;
 }
 
 // Attention points to the refused postbacks and held commissions that wait for someone.
@@ -77,11 +81,11 @@ function Attention({ showsHeld, user }) {
   return html`
     ${refused > 0 && html`
       <${Notice} tone="warning" action=${html`<${Button} href=${href("postbacks", { result: "refused" })}>See why<//>`}>
-        ${plural(refused, "postback was", "postbacks were")} refused in the last 30 days, so sales may be missing.
+        ${plural(refused, "postback was", "postbacks were")} refused, so sales may be missing.
       <//>`}
     ${held > 0 && user.can.admin && !showsHeld && html`
       <${Notice} action=${html`<${Button} href=${href("sales", { review: "held" })}>Review<//>`}>
-        Some sales are held for review. Their commissions aren't payable until you decide.
+        Some sales are held for review.
       <//>`}`;
 }
 

@@ -28,10 +28,10 @@ export const rejections = {
   canceled: { label: "Canceled" },
   payment_failed: { label: "Payment failed" },
   disputed: { label: "Chargeback", explanation: "The buyer's bank reversed the payment." },
-  duplicate: { label: "Duplicate", explanation: "This order was already counted." },
-  ineligible: { label: "Not eligible", explanation: "The program's terms don't cover this order." },
-  manual: { label: "Rejected", explanation: "The program's manager rejected this order." },
-  declined: { label: "Rejected", explanation: "The seller canceled or declined this order." },
+  duplicate: { label: "Duplicate", explanation: "This sale was already counted." },
+  ineligible: { label: "Not eligible", explanation: "The program's terms don't cover this sale." },
+  manual: { label: "Rejected", explanation: "The program's manager rejected this sale." },
+  declined: { label: "Rejected", explanation: "The seller canceled or declined this sale." },
 };
 
 /** SaleStatus shows the status of a sale or of a version, and whether its commission needs a review. */
