@@ -7,6 +7,7 @@ import { Button } from "../../ui/button.js";
 import { Chip } from "../../ui/chip.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
 import { SelectField, TextField } from "../../ui/form.js";
+import { PeriodPicker } from "../../ui/period.js";
 import { pick } from "../../ui/pick-dialog.js";
 import { Picker } from "../../ui/picker.js";
 
@@ -44,13 +45,14 @@ function FilterButton({ name, label, text, choose }) {
 }
 
 /** ListFilters is the toolbar of the list. search is a result of useSearchText, orders are the options for sorting, and links are those on the page. */
-export function ListFilters({ filters, search, sort, orders, links, user }) {
+export function ListFilters({ filters, search, sort, orders, period, links, user }) {
   const chooseTag = async () => (await pick("tag"))?.params.tag;
   const chooseDomain = () => openDialog((close) => html`
     <${Dialog} title="Choose a domain" onClose=${close}><${DomainPicker} links=${links} user=${user} close=${close} /><//>`);
   return html`
     <div class="toolbar">
       <${TextField} type="search" label="Search links" hideLabel placeholder="Search links" ...${search} />
+      ${user.can.readReports && html`<${PeriodPicker} period=${period} />`}
       <${FilterButton} name="tag" label="Tag" text=${filters.tag} choose=${chooseTag} />
       <${FilterButton} name="domain" label="Domain" text=${domainLabel(filters.domain)} choose=${chooseDomain} />
       <${SelectField} label="Show" hideLabel options=${[["", "All links"], ["true", "Broken links"]]} value=${filters.broken || ""}

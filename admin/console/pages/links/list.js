@@ -8,7 +8,7 @@ import { Button, CopyButton } from "../../ui/button.js";
 import { openDialog } from "../../ui/dialog.js";
 import { Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
 import { Pager, usePages } from "../../ui/paging.js";
-import { PeriodPicker, readPeriod } from "../../ui/period.js";
+import { readPeriod } from "../../ui/period.js";
 import { PublicAddressNotice } from "../../ui/public-address.js";
 import { openQRDialog } from "../../ui/qr.js";
 import { Table } from "../../ui/table.js";
@@ -50,9 +50,11 @@ async function loadRanking(filters, sort, period, signal) {
 function LinkCell({ link, user }) {
   const extras = [link.split.length > 0 && plural(link.split.length, "variant"), link.rules.length > 0 && plural(link.rules.length, "rule")].filter(Boolean);
   const target = link.split[0]?.target ?? link.target;
+  const name = displayName(link, user);
+  const host = link.domain === "*" && link.slug !== "/" ? name.slice(0, -link.slug.length) : "";
   return html`
     <div class="link-cell">
-      <div class="row"><a href=${linkHref(link)}>${displayName(link, user)}</a><${StatusBadges} link=${link} /></div>
+      <div class="row"><a href=${linkHref(link)}><span class="common-host">${host}</span>${name.slice(host.length)}</a><${StatusBadges} link=${link} /></div>
       <span class="truncate muted" title=${target}>${[...extras, target].filter(Boolean).join(" · ")}</span>
     </div>`;
 }
@@ -67,13 +69,15 @@ function LinkActions({ link, user }) {
 // listColumns returns the columns of the table. report has the numbers of the links, and is undefined until it has loaded.
 function listColumns(links, report, user) {
   const rows = new Map(report?.rows.map((row) => [row.link, row]));
-  const figure = (title, render) => user.can.readReports && { title, class: "number", cell: (link) => (report ? render(rows.get(linkName(link))) : "") };
+  const figure = (title, render, phone) => user.can.readReports && {
+    title, phone, class: "number", cell: (link) => (report ? render(rows.get(linkName(link))) : ""),
+  };
   return [
     { title: "Link", class: "link-column", cell: (link) => html`<${LinkCell} link=${link} user=${user} />` },
     links.some((link) => link.tags.length > 0) && { title: "Tags", phone: "hidden", cell: (link) => link.tags.length > 0 && html`<${Tags} tags=${link.tags} />` },
     figure("Clicks", (row) => count(row?.clicks ?? 0)),
     figure("Sales", (row) => count(row?.sales ?? 0)),
-    figure("Revenue", (row) => html`<${MeasureValue} row=${row ?? {}} name="revenue" />`),
+    figure("Revenue", (row) => html`<${MeasureValue} row=${row ?? {}} name="revenue" />`, "untitled"),
     { title: "Actions", hideTitle: true, class: "actions", phone: "end", cell: (link) => html`<${LinkActions} link=${link} user=${user} />` },
   ];
 }
@@ -122,7 +126,6 @@ export default function Links({ params, user }) {
 
   const exportLinks = () => openDialog((close) => html`<${ExportDialog} filters=${{ ...filters, text: searchTextOf(search.value, user), at }} close=${close} />`);
   const actions = html`
-    ${user.can.readReports && html`<${PeriodPicker} period=${period} />`}
     <${Button} icon="download" onClick=${exportLinks}>Export<//>
     ${user.can.writeLinks && html`
       <${Button} icon="upload" href=${href("import")}>Import<//>
@@ -138,7 +141,7 @@ export default function Links({ params, user }) {
       ${numbers.error && html`<${Loaded} result=${numbers} />`}
       <${Card} flush>
         <${ListFilters} filters=${filters} search=${search} sort=${sort ?? pages.data?.sort ?? "newest"} orders=${orders}
-          links=${links} user=${user} />
+          period=${period} links=${links} user=${user} />
         ${ranked && html`<${Notice}>Only the ${rankingSize} links with the most ${sort} in this period are shown.<//>`}
         <${SelectionBar} selection=${selection} total=${total} user=${user} onChanged=${pages.reload} />
         <${Loaded} result=${pages}>${table}<//>

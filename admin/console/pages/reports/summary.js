@@ -40,9 +40,9 @@ export function Figures({ total, previous, names, selected }) {
       ${names.map((name) => html`
         <button type="button" class="figure" data-measure=${name} title=${measures[name].hint} aria-pressed=${name === selected}
           onClick=${() => setParams({ chart: name }, { replace: true })}>
-          <span class="figure-title">${measures[name].title}</span>
+          <span class="figure-title">${measures[name].title} <${Change} row=${total} previous=${previous} name=${name} /></span>
           <span class="stat-value"><${MeasureValue} row=${total} name=${name} headline /></span>
-          <span class="figure-detail"><${Change} row=${total} previous=${previous} name=${name} /> ${detailOf(total, name)}</span>
+          <span class="figure-detail">${detailOf(total, name)}</span>
         </button>`)}
     </div>
     <${CurrencyDetails} total=${total} names=${[...names, "pending_revenue"]} />`;

@@ -70,7 +70,7 @@ function Totals({ totals }) {
     { label: "Refunded or rejected", value: count(totals.rejected) },
   ];
   return html`
-    <div class="sale-totals" role="region" aria-label="Totals" tabindex="0"><${Stats} items=${items} /></div>
+    <div class="sale-totals"><${Stats} items=${items} /></div>
     <${CurrencyDetails} total=${totals} names=${["revenue", "commission", "pending_revenue"]} />`;
 }
 

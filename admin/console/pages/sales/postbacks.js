@@ -84,7 +84,7 @@ export default function Postbacks({ params, user }) {
   const connect = user.can.admin && !result && html`<${Button} href=${href("sources")}>Connect a network<//>`;
   const empty = html`<${Empty} title="No postbacks in the last 30 days." action=${connect}>Networks send a postback to report each sale.<//>`;
   return html`
-    <${Page} title="Sales" description="What networks reported in the last 30 days, with the latest result for each sale." actions=${actions}>
+    <${Page} title="Sales" description="What networks reported in the last 30 days, with the latest result for each order." actions=${actions}>
       <${SalesTabs} current="postbacks" />
       ${unresolved.length > 0 && html`<${Notice}>Most networks don't retry a refused postback. Fix the cause, and then resubmit it here.<//>`}
       <${Card} flush>
