@@ -105,6 +105,7 @@ func (e *Engine) Report(ctx context.Context, q Query) (*Result, error) {
 	if q.By == "" && len(q.Filters) == 0 && (s.next < counted || s.from.After(q.Since)) {
 		return e.fromTallies(ctx, q, s)
 	}
+	behind := e.db.Behind(s.next) // Clicks that arrive during the scan aren't missing.
 	result, err := e.fromParts(ctx, q, s)
 	if err != nil {
 		return nil, fmt.Errorf("read reports: %w", err)
@@ -114,7 +115,7 @@ func (e *Engine) Report(ctx context.Context, q Query) (*Result, error) {
 			result.addGap(q, d.period)
 		}
 	}
-	result.Behind = e.db.Behind(s.next)
+	result.Behind = behind
 	return result, nil
 }
 
@@ -174,6 +175,7 @@ func (s *Result) addGap(q Query, gap stats.Span) {
 // only to compute costs.
 func (e *Engine) fromTallies(ctx context.Context, q Query, s *snapshot) (*Result, error) {
 	t := &tallyScanner{newReport(q)}
+	behind := e.db.Behind(e.db.Next())
 	next, from, err := e.db.Scan(ctx, q.Since, t)
 	if err != nil {
 		return nil, err
@@ -191,7 +193,7 @@ func (e *Engine) fromTallies(ctx context.Context, q Query, s *snapshot) (*Result
 	t.total.addCosts(&parts.total)
 	t.subIDs = parts.subIDs
 	result := t.result()
-	result.From, result.Behind = from, e.db.Behind(next)
+	result.From, result.Behind = from, min(behind, e.db.Behind(next))
 	if s.from.After(q.Since) && t.total.cost.Sign() != 0 {
 		result.CostsFrom = s.from
 	}
