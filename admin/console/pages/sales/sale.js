@@ -92,13 +92,13 @@ function Versions({ sale }) {
   const revenue = (version) => html`<${Payout} sale=${version.status === "rejected" ? version : { ...version, original_payout: "" }} />`;
   const columns = [
     { title: "Date", class: "nowrap", cell: (version) => (version.time ? html`<${Time} value=${version.time} />` : "Unknown") },
-    { title: "Status", cell: (version) => html`<${SaleStatus} sale=${version} />` },
-    { title: "Source", cell: (version) => sourceName(version.source, sale.store) },
+    { title: "Status", phone: "untitled", cell: (version) => html`<${SaleStatus} sale=${version} />` },
+    { title: "Source", phone: "untitled", cell: (version) => sourceName(version.source, sale.store) },
     sale.versions.some((version) => version.author) && { title: "By", cell: (version) => version.author },
     sale.versions.some((version) => version.refund) && {
       title: "Refund", class: "number", cell: (version) => version.refund && html`<${Money} amounts=${{ [version.currency]: version.refund }} />`,
     },
-    { title: "Revenue", class: "number", cell: revenue },
+    { title: "Revenue", phone: "end", class: "number", cell: revenue },
   ];
   return html`<${Card} title="History" flush><${Table} label="History" columns=${columns} rows=${sale.versions.toReversed()} /><//>`;
 }

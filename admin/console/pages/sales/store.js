@@ -68,11 +68,11 @@ function Events({ name, params, user }) {
   const revenue = (event) => html`<${Money} amounts=${event.revenue && event.currency ? { [event.currency]: event.revenue } : null} />`;
   const columns = [
     { title: "Order", cell: order },
-    { title: "Received", class: "nowrap", cell: (event) => html`<${Time} value=${event.time} />` },
-    { title: "Event", cell: (event) => event.type },
-    { title: "Partner", cell: (event) => html`<${PartnerName} name=${(saleOf(event) ?? event).partner} user=${user} />` },
-    { title: "Revenue", class: "number", cell: revenue },
-    { title: "Result", class: "event-result", cell: (event) => html`<${Outcome} event=${event} sale=${saleOf(event)} />` },
+    { title: "Received", phone: "untitled", class: "nowrap", cell: (event) => html`<${Time} value=${event.time} />` },
+    { title: "Event", phone: "untitled", cell: (event) => event.type },
+    { title: "Partner", phone: "untitled", cell: (event) => html`<${PartnerName} name=${(saleOf(event) ?? event).partner} user=${user} />` },
+    { title: "Revenue", phone: "end", class: "number", cell: revenue },
+    { title: "Result", phone: "untitled", class: "event-result", cell: (event) => html`<${Outcome} event=${event} sale=${saleOf(event)} />` },
     { title: "Actions", hideTitle: true, class: "actions", cell: creditButton },
   ];
   const empty = query.outcome || query.order
