@@ -72,13 +72,8 @@ export default function Postbacks({ params, user }) {
     { title: "Received", phone: "untitled", class: "nowrap", cell: (p) => html`<${Time} value=${p.time} />` },
     { title: "Sender", class: "event-name", cell: sender },
     { title: "Amount", phone: "end", class: "number", cell: (p) => html`${reportedAmount(p)}<div class="event-reason">${new Map(statusOptions).get(p.status)}</div>` },
-<<<<<<< ours
-    { title: "Result", class: "event-result", cell: (p) => html`<${Result} postback=${p} />` },
-    user.can.manage && unresolved.length > 0 && {
-=======
     { title: "Result", phone: "untitled", class: "event-result", cell: (p) => html`<${Result} postback=${p} />` },
-    user.can.admin && unresolved.length > 0 && {
->>>>>>> theirs
+    user.can.manage && unresolved.length > 0 && {
       title: "Actions", hideTitle: true, class: "actions", cell: (p) => isUnresolved(p) && html`<${Button} onClick=${() => retry([p])}>Resubmit<//>`,
     },
   ];
@@ -89,7 +84,7 @@ export default function Postbacks({ params, user }) {
   const connect = user.can.admin && !result && html`<${Button} href=${href("sources")}>Connect a network<//>`;
   const empty = html`<${Empty} title="No postbacks in the last 30 days." action=${connect}>Networks send a postback to report each sale.<//>`;
   return html`
-    <${Page} title="Sales" description="What networks reported in the last 30 days, with the latest result for each sale." actions=${actions}>
+    <${Page} title="Sales" description="What networks reported in the last 30 days, with the latest result for each order." actions=${actions}>
       <${SalesTabs} current="postbacks" />
       ${unresolved.length > 0 && html`<${Notice}>Most networks don't retry a refused postback. Fix the cause, and then resubmit it here.<//>`}
       <${Card} flush>
