@@ -78,3 +78,22 @@ func TestImportDetectsTheFormatByFileName(t *testing.T) {
 		t.Errorf("got %s, want the format redirects-file", got.body)
 	}
 }
+
+func TestOnlyStrictImportsRejectPages(t *testing.T) {
+	a := newTestServer(t)
+	const path = "/v1/import?domain=go.example&scheme=https&format="
+	for format, file := range map[string]string{
+		"csv":            "old,new\n/a,/b\n/c,/c\n",
+		"redirects-file": "/a /b\n/de/* /de/404.html 404\n/* /index.html 200\n",
+	} {
+		a.post(path+format+"&strict=true", file).want(t, 422, "rejected-lines")
+		a.post(path+format+"&mode=replace", file).want(t, 422, "rejected-lines")
+		if _, result := a.post(path+format, file).want(t, 200, "").counts(t); len(result.Errors) > 0 {
+			t.Errorf("%s: got errors %v, want none", format, result.Errors)
+		}
+	}
+	// Lines must not disappear among notices that aren't listed.
+	if _, result := a.post(path+"redirects-file", strings.Repeat("/a /b 200\n", 120)).want(t, 200, "").counts(t); result.Rejected != 70 {
+		t.Errorf("got %d of 120 rewrites rejected, want 70", result.Rejected)
+	}
+}

@@ -57,6 +57,7 @@ func (r *request) importOptions(now time.Time) (o importer.Options, err error) {
 		return o, err
 	}
 	o.File.SkipColumns = r.query["skip_column"]
+	o.File.Strict = o.Strict
 	if o.Replace {
 		if o.File.Absent == "keep" {
 			return o, api.NewProblem(api.KindBadParameter, "absent: keep is only for a merge; a replacement resets fields that the file doesn't have").At("absent", "keep")

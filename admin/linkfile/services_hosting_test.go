@@ -48,10 +48,10 @@ func TestNetlifyTOML(t *testing.T) {
 6 tents -> https://e.com/tents append 301
 19 prefix news/* -> https://e.com/{+path} append 307
 19 news -> https://e.com/ append 307
-24 refused: status 200 shows the page…
 29 refused: the key "staus" isn't supported…
 34 refused: want a path and a target…
 10 item ->  append country [DE AT] query id=* -> https://e.com/p/{query.id}
+24 note: line 24 was skipped: status 200 shows the page…
 `, opts()},
 		{"no redirects", "[build]\n", "0 note: the file has no redirects\n", opts()},
 		{"invalid", "[[redirects]]\nfrom = /a\n", "end: line 2: the file isn't valid TOML…\n", opts()},
@@ -202,4 +202,33 @@ func FuzzReadConfiguration(f *testing.F) {
 			checkItem(t, it)
 		}
 	})
+}
+
+func TestNextJSLocales(t *testing.T) {
+	const locales = `i18n: {locales: ["en", "de"], defaultLocale: "en", localeDetection: false}`
+	const skipped = "1 e.com a -> https://e.com/b append 308\n1 note: i18n was skipped…\n"
+	const moved = `source: "/a", destination: "/b"`
+	config := func(settings, redirect string) string {
+		return "module.exports = {" + settings + ", redirects: () => [{" + redirect + "}]}\n"
+	}
+	site := opts()
+	site.Domain, site.Scheme = "e.com", "https"
+	for _, tt := range []noticeTest{
+		{"a path", config(locales, moved), `
+1 e.com a -> https://e.com/b append 308
+1 e.com en/a -> https://e.com/b append 308
+1 e.com de/a -> https://e.com/de/b append 308
+`, site},
+		{"a base path and another site", config(locales+`, basePath: "/x"`, `source: "/", destination: "https://f.com/"`), `
+1 e.com x -> https://f.com/ append 308
+1 e.com x/en -> https://f.com/ append 308
+1 e.com x/de -> https://f.com/ append 308
+`, site},
+		{"a variable", config("i18n", moved), skipped, site},
+		{"computed locales", config(`i18n: {locales: all, defaultLocale: "en"}`, moved), skipped, site},
+		{"domains", config(`i18n: {locales: ["en"], defaultLocale: "en", domains: []}`, moved), skipped, site},
+		{"an entry that opts out", config(locales, moved+", locale: false"), skipped, site},
+	} {
+		tt.run(t, linkfile.NextJS)
+	}
 }

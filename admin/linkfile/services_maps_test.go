@@ -181,10 +181,8 @@ https://b.example/* https://e.com/:splat 301!
 5 / ->  append country [DE AT] -> https://e.com/de, language [fr] -> https://e.com/fr
 `, opts()},
 		{"what links don't know", "/a /b 200\n/c https://e.com/ 302 Role=admin\n/d\n/* /404.html 404\n/home / 301\n/* https://e.com/\n", `
-1 refused: status 200 shows the page at the old address…
 2 refused: the condition Role=admin isn't supported…
 3 refused: the line has no target…
-4 refused: status 404 shows a page…
 5 refused: the target "/" is only a path…
 6 prefix /* -> https://e.com/ append 301
 `, opts()},
@@ -198,5 +196,5 @@ func TestErrorPageOfDirectoryIsNoDefaultTarget(t *testing.T) {
 	noticeTest{"", "/ja/* /ja/404.html 404\n/* /404.html 404\n", `
 1 refused: status 404 shows a page for missing paths, but a link can only redirect
 2 refused: status 404 shows a page for missing paths; set the domain's default_target for that
-`, linkfile.Options{}}.run(t, linkfile.RedirectsFile)
+`, linkfile.Options{Strict: true}}.run(t, linkfile.RedirectsFile)
 }

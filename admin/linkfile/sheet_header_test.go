@@ -141,6 +141,7 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"skipped types", "slug,target,type\na,https://e.com/,301\n", linkfile.Options{SkipColumns: []string{"type"}}, "a https://e.com/ 302"},
 		{"the status of a review", "slug,target,Status\na,https://e.com/,proposed\n", keep,
 			`line 2: status: "proposed" is not the status of a redirect; write 301, 302, 303, 307 or 308; to import all rows whatever their status, set skip_column=status`},
+		{"a finished review", "slug,target,Status\na,https://e.com/one,Approved\nb,https://f.com/two,done\n", keep, both},
 		{"wildcards", "slug,target\n/a/*,https://e.com/$1\nb/*,https://e.com/*\nc,https://e.com/$1\n", keep,
 			"a/* https://e.com/{+path} 302 | b/* https://e.com/{+path} 302 | c https://e.com/$1 302"},
 		{"a regular expression", "slug,target\n/a/(.*),https://e.com/$1\n", keep, "line 2: target: $1 is another system's placeholder…"},
@@ -167,4 +168,21 @@ https://bit.ly/a,https://f.com/4
 2 note: slugs were cleaned up…
 3 note: addresses on other hosts of the site became links on those hosts, not on www.e.com
 `, linkfile.Options{Scheme: "https", Absent: "keep", Defaults: entry.Defaults{Domain: "www.e.com"}}}.run(t, linkfile.CSV)
+}
+
+func TestPagesThatDoNotMoveAreSkipped(t *testing.T) {
+	site := linkfile.Options{Scheme: "https", Absent: "keep", Defaults: entry.Defaults{Domain: "e.com"}}
+	noticeTest{"", `old,new,status
+/,/,301
+https://e.com/a,/a,200
+/b,https://e.com/b,
+https://e.com/c,https://e.com/c,
+/d,https://f.com/d,
+https://e.com/old/e,/e,
+`, `
+6 e.com d -> https://f.com/d
+7 e.com old/e -> https://e.com/e
+2 note: rows whose old and new address are the same were skipped…
+6 note: slugs were cleaned up…
+`, site}.run(t, linkfile.CSV)
 }

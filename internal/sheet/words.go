@@ -69,7 +69,7 @@ var totalWords = NewWords(`total, totals, grand total, subtotal, sum, summary, o
 	totales, suma, total geral, totais, soma, totale, totali, totale complessivo, subtotale, totaal, eindtotaal, subtotaal,
 	totalt, summa, i alt, yhteensä, razem, łącznie, ogółem, suma końcowa, celkem, spolu, összesen, toplam, genel toplam, σύνολο,
 	итого, всего, общий итог, разом, усього, всього, jumlah, tổng, tổng cộng, รวม, المجموع, الإجمالي, סהכ,
-	合計, 総計, 小計, 合计, 总计, 總計, 小计, 합계, 총계, 소계`)
+	合計, 総計, 小計, 合计, 总计, 總計, 小计, 累計, 累计, 합계, 총계, 소계, 누계, 누적`)
 
 // maxLabelLen is the length in bytes beyond which a text is not the label of a total row.
 const maxLabelLen = 200

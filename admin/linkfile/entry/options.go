@@ -25,6 +25,10 @@ type Options struct {
 	// include the prefix.
 	Replaces bool
 
+	// Strict specifies that entries for pages, such as a rewrite in a _redirects file, are rejected
+	// instead of skipped with a notice.
+	Strict bool
+
 	// Columns maps link field names to the column names used in a CSV or XLSX file. It overrides
 	// the built-in aliases.
 	Columns map[string]string

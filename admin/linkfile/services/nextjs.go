@@ -46,7 +46,8 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 		return nil, err
 	}
 	var list *scriptValue
-	mention := -1 // index of the first token that names the redirects
+	var i18n []int // indexes of the tokens that start an i18n property
+	mention := -1  // index of the first token that names the redirects
 	for i, t := range tokens {
 		p := scriptParser{tokens: tokens, pos: i + 1}
 		name, next := unquote(t.text), p.peek(0)
@@ -71,6 +72,8 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 			d.basePath = unquote(p.peek(1))
 		case name == "basePath" && (next == "," || next == "}"):
 			return nil, p.errorf("basePath is a variable, and code isn't run; write it as a string")
+		case name == "i18n" && (next == ":" || next == "," || next == "}"):
+			i18n = append(i18n, i)
 		case next == ":" || next == "(":
 			if name == "trailingSlash" || name == "skipTrailingSlashRedirect" {
 				if p.peek(1) == "false" {
@@ -83,6 +86,7 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 	}
 	switch {
 	case list != nil:
+		d.loadLocales(tokens, i18n, list)
 		return listEntries(list)
 	case mention >= 0:
 		return nil, textfile.NewFormatError(tokens[mention].line, errComputed)

@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/internal/advice"
+	"turnout/internal/textfile"
 	"turnout/raftstore/link"
 )
 
@@ -115,14 +116,8 @@ func (q *redirectList) addNetlifyRedirect(at *entry.Item, in *redirectLine) (err
 			return fmt.Errorf("the condition %s isn't supported, want Country or Language", entry.Clip(c))
 		}
 	}
-	switch in.status {
-	case 200:
-		return errors.New("status 200 shows the page at the old address, but a link can only redirect")
-	case 404:
-		if _, path, _ := entry.SplitWebURL(in.from); in.from != "/*" && path != "/*" {
-			return errors.New("status 404 shows a page for missing paths, but a link can only redirect")
-		}
-		return advice.Newf("status 404 shows a page for missing paths; set the domain's ").InText("default_target for that").InSummary("default redirect in the settings for that")
+	if in.status == 200 || in.status == 404 {
+		return q.skipPage(at, in)
 	}
 	for _, p := range in.params {
 		name, value, _ := strings.Cut(p, "=")
@@ -155,4 +150,29 @@ func (q *redirectList) addNetlifyRedirect(at *entry.Item, in *redirectLine) (err
 		q.Text.Note(at.Line, at.Slug, "placeholders and splats within a segment were read as on Cloudflare Pages; Netlify fills them in differently")
 	}
 	return q.add(at, &r)
+}
+
+// skipPage reports a line that serves a page instead of redirecting. Like the rewrites of other
+// services, it gets a notice. It is rejected in a strict import, or if its notice could crowd out others.
+func (q *redirectList) skipPage(at *entry.Item, in *redirectLine) error {
+	reject := q.Opts.Strict || len(q.Text.Notices) >= textfile.MaxNotices/2
+	skipped := ""
+	if !reject {
+		skipped = fmt.Sprintf("line %d was skipped: ", at.Line)
+	}
+	var m *advice.Message
+	switch _, path, _ := entry.SplitWebURL(in.from); {
+	case in.status == 200:
+		m = advice.Newf("%sstatus 200 shows the page at the old address, but a link can only redirect", skipped)
+	case in.from != "/*" && path != "/*":
+		m = advice.Newf("%sstatus 404 shows a page for missing paths, but a link can only redirect", skipped)
+	default:
+		m = advice.Newf("%sstatus 404 shows a page for missing paths; set the domain's ", skipped).
+			InText("default_target for that").InSummary("default redirect in the settings for that")
+	}
+	if reject {
+		return m
+	}
+	q.Text.Advise(at.Line, at.Slug, m)
+	return nil
 }

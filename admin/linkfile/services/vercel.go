@@ -49,7 +49,8 @@ func IsPatternList(h *entry.Head) bool { return isBareList(h) && patternSource.M
 // A routeDecoder reads the redirects of Vercel or Next.js, which have the same properties.
 type routeDecoder struct {
 	configDecoder[*scriptValue]
-	basePath string // the basePath of Next.js
+	basePath string   // the basePath of Next.js
+	locales  []locale // the locales that Next.js accepts before each source
 }
 
 // NewVercelDecoder returns a decoder for the redirects of a vercel.json.
@@ -142,7 +143,20 @@ func parseStatus(v *scriptValue, fallback int) (int, error) {
 }
 
 // convertRedirect converts one entry of the list.
-func (d *routeDecoder) convertRedirect(at *entry.Item, v *scriptValue) (err error) {
+func (d *routeDecoder) convertRedirect(at *entry.Item, v *scriptValue) error {
+	if err := d.convertInLocale(at, v, locale{}); err != nil {
+		return err
+	}
+	for _, loc := range d.locales {
+		if err := d.convertInLocale(at, v, loc); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// convertInLocale converts an entry for the paths of one locale.
+func (d *routeDecoder) convertInLocale(at *entry.Item, v *scriptValue, loc locale) (err error) {
 	source := v.get("source").string()
 	at.Slug = entry.Clip(source)
 	if err := checkEntry(v, "source", "destination", "permanent", "statusCode", "has", "missing", "basePath", "locale"); err != nil {
@@ -167,10 +181,9 @@ func (d *routeDecoder) convertRedirect(at *entry.Item, v *scriptValue) (err erro
 	if address, _, _ := strings.Cut(r.target, "#"); d.service.ownParamsWin && strings.Contains(strings.TrimSuffix(address, "?"), "?") {
 		d.Text.Note(at.Line, at.Slug, "if a visitor has the same parameter as the destination, both values are sent; Next.js sent only the destination's")
 	}
-	if d.basePath != "" && !v.get("basePath").isWord("false") {
-		if source = d.withBasePath(source); strings.HasPrefix(r.target, "/") {
-			r.target = d.withBasePath(r.target)
-		}
+	source, r.target = prependPath(loc.sourcePrefix, source), prependPath(loc.targetPrefix, r.target)
+	if !v.get("basePath").isWord("false") {
+		source, r.target = prependPath(d.basePath, source), prependPath(d.basePath, r.target)
 	}
 	for _, list := range []*scriptValue{v.get("has"), v.get("missing")} {
 		if list == nil {
@@ -212,11 +225,15 @@ var nameWithPlus = regexp.MustCompile(`(:[A-Za-z_]\w*)\+`)
 // escapedChar matches a character that a backslash makes literal in a pattern.
 var escapedChar = regexp.MustCompile(`\\([?*+(){}])`)
 
-func (d *routeDecoder) withBasePath(path string) string {
-	if path == "/" {
-		return d.basePath
+// prependPath returns address below prefix if it is a path, and unchanged otherwise.
+func prependPath(prefix, address string) string {
+	switch {
+	case prefix == "" || !strings.HasPrefix(address, "/"):
+		return address
+	case address == "/":
+		return prefix
 	}
-	return d.basePath + path
+	return prefix + address
 }
 
 // anyValue matches a regex that accepts any value. Its group is the name of the capture, if any.

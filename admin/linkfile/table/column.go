@@ -119,6 +119,8 @@ func statusColumn() column {
 		switch strings.ToLower(s) {
 		case "active", "enabled", "live", "publish", "published", "archived": // archived links still redirect
 			return nil
+		case "approved", "confirmed", "verified", "implemented", "deployed", "done": // in the plan for a site's move
+			return nil
 		case "inactive", "disabled", "paused":
 			l.Enabled = false
 			return nil

@@ -204,6 +204,10 @@ func (r *tableDecoder) Next() (entry.Item, error) {
 			continue
 		}
 		it := r.decodeRow(c, line, hash)
+		if it.Err == errNotMoved {
+			r.text.Note(line, it.Slug, "rows whose old and new address are the same were skipped")
+			continue
+		}
 		it.Line = line
 		return it, nil
 	}
@@ -283,6 +287,9 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	if err := c.CheckWidth(len(r.columns)); err != nil {
 		rowErr = err
 	}
+	if rowErr == nil && !explicit.Domain && r.isNotMoved(l) {
+		rowErr = errNotMoved
+	}
 	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
 	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
 		rowErr = r.convertWildcard(l, line)
@@ -295,6 +302,27 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	}
 	noteMacros(l, r.text, line)
 	return it
+}
+
+// errNotMoved marks a row that is skipped because it needs no link.
+var errNotMoved = errors.New("the old and the new address are the same")
+
+// isNotMoved reports whether l, as written in its row, has one address as its slug and its only target.
+// The plan for a site's move lists the pages that stay in this way. In a strict import, such a row is
+// left to be rejected as a loop.
+func (r *tableDecoder) isNotMoved(l *link.Link) bool {
+	if r.Table == nil || r.hasMatch || r.o.Strict || r.o.Prefix != "" || !l.Enabled || l.Status == 410 || len(l.Rules)+len(l.Split) > 0 {
+		return false
+	}
+	if strings.HasPrefix(l.Slug, "/") {
+		host, path, isURL := entry.SplitWebURL(l.Target)
+		return l.Target == l.Slug || isURL && host == r.o.Domain && path == l.Slug
+	}
+	if l.Target == "" || !strings.HasSuffix(l.Slug, l.Target) {
+		return false
+	}
+	host, path, isURL := entry.SplitWebURL(l.Slug)
+	return isURL && (l.Target == l.Slug || host == r.o.Domain && path == l.Target)
 }
 
 // isOtherStatus reports whether text, an invalid value of column i, may be the status of something

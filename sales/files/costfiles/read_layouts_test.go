@@ -60,6 +60,7 @@ func TestTotalRows(t *testing.T) {
 		{"the account has more campaigns", head + rows + "Total: Filtered,,25.48\nTotal: Account,,99.00\n", inferred, both},
 		{"an unlabeled summary comes first", head + ",,25.48\n" + rows, inferred, both},
 		{"a label in an unknown language", head + rows + "Samtals,,25.48\n", inferred, both},
+		{"a row is missing above a cumulative total", head + rows + "누적,,31.48\n", inferred, "refused: line 4: the file's total is 31.48…"},
 		{"computed before rounding", head + rows + "Total,,25.49\n", inferred, both},
 		{"an average", head + rows + "Average,,12.74\n", inferred, both},
 		{"subtotals", head + rows + ",2026-12-20,25.48\nTea,2026-12-21,1.00\n,2026-12-21,1.00\nGrand Total,,26.48\n", inferred, both + " | Dec21 Tea 1.00"},
