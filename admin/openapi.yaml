@@ -3567,6 +3567,7 @@ components:
                   links: {type: array, items: {type: string}}
                   params: {type: object, additionalProperties: {type: string}}
                   coupons: {type: array, items: {type: string}}
+                  display_name: {type: string, description: Absent if the partner has none}
                   commission:
                     description: The current terms, also if they come from `payout_share`; null if the partner earns nothing
                     oneOf: [{$ref: '#/components/schemas/CommissionTerms'}, {type: 'null'}]
@@ -4114,6 +4115,17 @@ components:
         over: {type: integer, minimum: 1, maximum: 10000, description: It triggers when its count is higher; at most 250 for `ua_churn`}
         within: {type: string, description: 'The period over which it counts, or for which it applies, such as `10m`'}
         bans: {type: boolean, description: Whether addresses that trigger it are banned}
+    PayoutDetails:
+      type: object
+      description: How a partner is paid
+      additionalProperties: false
+      required: [method]
+      properties:
+        method: {type: string, enum: [paypal, wise, other]}
+        email: {type: string, maxLength: 254, description: The address of the account; required for paypal and wise}
+        holder: {type: [string, 'null'], maxLength: 100, description: 'The account holder, if that isn''t the display name'}
+        business: {type: [boolean, 'null'], description: True if the holder is a company}
+        details: {type: string, maxLength: 1000, description: 'How to pay, such as an IBAN; required for other'}
     Partner:
       type: object
       description: An influencer or traffic source, with its conversions, its commission and where it is notified
@@ -4129,6 +4141,12 @@ components:
         links: {type: array, items: {type: string}, description: Only conversions of links with one of these slugs; empty means any}
         params: {type: object, additionalProperties: {type: string}, description: Only conversions of visitors who came with all of these parameters}
         payout_share: {type: string, description: 'Below 100, a commission of this percentage that is rounded down'}
+        display_name: {type: string, description: 'The name that people see. Like email, note and payout, it is absent if empty'}
+        email: {type: string, description: The partner's email address}
+        note: {type: string, description: A note for those who manage partners}
+        payout: {$ref: '#/components/schemas/PayoutDetails'}
+        payout_set_at: {type: string, format: date-time, description: 'When the payout details were last set, changed or removed'}
+        payout_replaced: {type: boolean, description: True if the partner has had other payout details}
         coupons: {type: array, items: {type: string}, description: Codes that credit an order to the partner; absent if there are none}
         commission: {$ref: '#/components/schemas/CommissionTerms'}
         secret: {type: string, description: 'Signs the postbacks: `whsec_` and 24 to 64 bytes in base64; shown encrypted; empty means that they aren''t signed'}
@@ -4262,6 +4280,12 @@ components:
         links: {type: [array, 'null'], items: {type: string}, description: Only conversions of links with one of these slugs; empty means any}
         params: {type: [object, 'null'], additionalProperties: {type: string}, description: Only conversions of visitors who came with all of these parameters}
         payout_share: {type: [string, 'null'], description: 'Below 100, a commission of this percentage that is rounded down. It can''t be combined with `commission`'}
+        display_name: {type: [string, 'null'], maxLength: 100, description: 'The name that people see, in any script. Like email, note and payout, it is kept if it is absent, and removed by null'}
+        email: {type: [string, 'null'], maxLength: 254, description: The partner's email address}
+        note: {type: [string, 'null'], maxLength: 1000, description: A note for those who manage partners}
+        payout: {oneOf: [{$ref: '#/components/schemas/PayoutDetails'}, {type: 'null'}]}
+        payout_set_at: {type: [string, 'null'], format: date-time, description: Ignored}
+        payout_replaced: {type: [boolean, 'null'], description: Ignored}
         coupons: {type: [array, 'null'], maxItems: 1000, items: {type: string, maxLength: 255}, description: 'Codes that credit an order to the partner. Case is ignored, and a code can belong to only one partner'}
         commission: {oneOf: [{$ref: '#/components/schemas/CommissionTerms'}, {type: 'null'}]}
         secret: {type: [string, 'null'], description: 'Signs the postbacks: `whsec_` and 24 to 64 bytes in base64; shown encrypted; empty means that they aren''t signed'}

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -66,6 +67,7 @@ func (s *Server) putPartner(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
+	sent := maps.Clone(body)
 	maps.DeleteFunc(body, func(name string, _ json.RawMessage) bool { return !body.has(name) }) // null selects the default
 	delete(body, "gives_links")                                                                 // A client may send back what it got.
 	if body.has("body") && string(body["body"]) != `""` {
@@ -74,6 +76,12 @@ func (s *Server) putPartner(w *response, r *request) error {
 	p := partners.Default()
 	if err := body.decode(&p); err != nil {
 		return withoutHeaderValues(err)
+	}
+	var payout object
+	if json.Unmarshal(body["payout"], &payout) == nil {
+		if err := payout.decodeMember("payout", p.Payout); err != nil { // This finds unknown fields.
+			return err
+		}
 	}
 	if c := p.Commission; c != nil && c.Amount != "" && c.Currency == "" {
 		settings, _ := s.opts.Store.SettingsWithRevision()
@@ -101,11 +109,12 @@ func (s *Server) putPartner(w *response, r *request) error {
 		return err
 	}
 	before, known := s.opts.Partners.Partners()[r.param]
-	created, index, err := s.opts.Partners.PutPartner(ctx, r.param, p, condition)
+	created, index, err := s.putKeepingPerson(ctx, r.param, &p, sent, condition)
 	if err != nil {
 		return body.annotate(err)
 	}
 	if known {
+		before.Value.Person = p.Person // These fields are never dropped, and must not be logged.
 		s.reportDropped(w, r, body, before.Value, p)
 	}
 	w.raiseIndex(index)
@@ -114,6 +123,40 @@ func (s *Server) putPartner(w *response, r *request) error {
 		partners.Partner
 		GivesLinks []api.GivenLinks `json:"gives_links,omitempty"`
 	}{p, given})
+}
+
+// putKeepingPerson stores p, and updates it to what was stored. The fields of [partners.Person] that weren't sent keep
+// their values, because older clients don't know them.
+func (s *Server) putKeepingPerson(ctx context.Context, name string, p *partners.Partner, sent object, condition raftstore.Precondition) (created bool, index uint64, err error) {
+	for {
+		// A new leader may not have applied the latest write yet.
+		if err := s.opts.Store.Linearize(ctx); err != nil {
+			return false, 0, err
+		}
+		old, exists := s.opts.Partners.Partners()[name]
+		if sent["display_name"] == nil {
+			p.DisplayName = old.Value.DisplayName
+		}
+		if sent["email"] == nil {
+			p.Email = old.Value.Email
+		}
+		if sent["payout"] == nil {
+			p.Payout = old.Value.Payout
+		}
+		if sent["note"] == nil {
+			p.Note = old.Value.Note
+		}
+		// Without a precondition, the write could revert a concurrent change of those fields.
+		unchanged := raftstore.Precondition{IfRevision: old.Revision, IfAbsent: !exists}
+		created, index, err = s.opts.Partners.PutPartner(ctx, name, *p, cmp.Or(condition, unchanged))
+		if condition == (raftstore.Precondition{}) && errors.Is(err, raftstore.ErrConflict) {
+			continue
+		}
+		if e := s.opts.Partners.Partners()[name]; err == nil && e.Revision == index {
+			p.Person = e.Value.Person
+		}
+		return created, index, err
+	}
 }
 
 // withoutHeaderValues removes the offending value from a problem with a partner's secret headers.

@@ -30,8 +30,9 @@ func TestPartnerTokens(t *testing.T) {
 	}
 
 	const postback = `"url":"https://partner.example/?key=zebra","statuses":["rejected"]`
-	a.Call(201, "PUT", "/v1/partners/mia", `{`+postback+`,"tags":["mia"],"coupons":["MIA10"],"commission":{"percent":"10"}}`)
-	a.Call(201, "PUT", "/v1/partners/MIA", `{`+postback+`,"tags":["zebra"],"coupons":["zebra"],"payout_share":"20"}`)
+	const person = `,"display_name":"Mia Müller","email":"zebra@x.example","note":"zebra","payout":{"method":"wise","email":"zebra@x.example","holder":"zebra"}`
+	a.Call(201, "PUT", "/v1/partners/mia", `{`+postback+person+`,"tags":["mia"],"coupons":["MIA10"],"commission":{"percent":"10"}}`)
+	a.Call(201, "PUT", "/v1/partners/MIA", `{`+postback+`,"tags":["zebra"],"coupons":["zebra"],"display_name":"zebra","payout_share":"20"}`)
 	// This partner takes precedence for some clicks on a link of mia's.
 	a.Call(201, "PUT", "/v1/partners/zebra", `{`+postback+`,"links":["shared"],"params":{"sub1":"zebra"},"payout_share":"30"}`)
 	for slug, tags := range map[string]string{"mine": `"mia","rate-zebra"`, "shared": `"mia"`, "moved": `"mia"`, "zebra": `"zebra"`, "house-zebra": ""} {
@@ -68,7 +69,7 @@ func TestPartnerTokens(t *testing.T) {
 	token := strings.TrimSpace(on("tokens", "create", "--partner", "mia").Want(t, exitOK).Out)
 	for _, n := range []*inprocess.Node{a, b} {
 		for path, want := range map[string]string{
-			"/v1/session":                       `"scopes":["links:read","clicks:read","reports:read"],"partner":{"name":"mia","tags":["mia"],"links":[],"params":{},"coupons":["MIA10"],"commission":{"percent":"10"}}`,
+			"/v1/session":                       `"scopes":["links:read","clicks:read","reports:read"],"partner":{"name":"mia","tags":["mia"],"links":[],"params":{},"coupons":["MIA10"],"commission":{"percent":"10"},"display_name":"Mia Müller"}`,
 			"/v1/links/mine":                    `"tags":["mia"],"note":""`,
 			"/v1/export":                        `"slug":"shared"`,
 			"/v1/clicks?node=all":               `"query":{"sub1":"story"}`,

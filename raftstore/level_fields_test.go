@@ -54,6 +54,8 @@ token: Links.Partner
 partner: body coupons headers
 	commission.amount commission.currency commission.hold_days commission.percent commission.renewal_months commission.RoundDown`,
 	levelCredit: `
+partner: display_name email note payout_replaced payout_set_at
+	payout.business payout.details payout.email payout.holder payout.method
 settings: public_console public_partner_page sso.grants.email statement_time_zone`,
 }
 
@@ -121,6 +123,9 @@ func setEach(t reflect.Type, name string, outer []reflect.Type, fn func(string, 
 		for _, f := range reflect.VisibleFields(t) {
 			if !f.IsExported() {
 				continue // such fields are derived, and never stored
+			}
+			if f.Anonymous {
+				continue // its fields follow
 			}
 			field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			if field == "" || field == "-" {

@@ -130,13 +130,18 @@ type PartnerProfile struct {
 
 	Coupons    []string          `json:"coupons"`
 	Commission *commission.Terms `json:"commission"` // nil if the partner earns none
+
+	DisplayName string `json:"display_name,omitempty"`
 }
 
 // ProfileOf returns the profile of a partner. It omits the settings of outgoing postbacks, which can
-// contain secrets.
+// contain secrets, and the email address, payout details and note.
 func ProfileOf(e *partners.Entry) *PartnerProfile {
 	p := &e.Value
-	return &PartnerProfile{Name: e.Name, Tags: p.Tags, Links: p.Links, Params: p.Params, Coupons: append([]string{}, p.Coupons...), Commission: p.Terms()}
+	return &PartnerProfile{
+		Name: e.Name, DisplayName: p.DisplayName, Tags: p.Tags, Links: p.Links, Params: p.Params,
+		Coupons: append([]string{}, p.Coupons...), Commission: p.Terms(),
+	}
 }
 
 // A PostbackBinding restricts the conversions that a token may report. Empty fields are omitted

@@ -68,6 +68,7 @@ func partnersSetCommand() *cobra.Command {
 	var o client.Options
 	var sign bool
 	var terms commissionFlags
+	var payout payoutDetailFlags
 	var headers []string
 	fields := pflag.NewFlagSet("partner", pflag.ContinueOnError)
 	cmd := &cobra.Command{
@@ -97,6 +98,7 @@ With --sign or --secret, postbacks are signed according to Standard Webhooks. Fo
 sent. The secret and the headers are stored encrypted, with a key that isn't in backups: after a restore to other nodes,
 set them again.`,
 		Example: `  turnout partners set mia --tags mia --coupons MIA10 --commission 10% --hold-days 30
+  turnout partners set mia --display-name 'Mia Müller' --email mia@example.com --paypal mia@example.com
   turnout partners set acme --url 'https://acme.example/postback?cid={sub2}&sum={payout}&cur={currency}' --params sub1=acme --payout-share 70`,
 		Args: argsBetween(1, 1, "the name of a partner"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -114,7 +116,7 @@ set them again.`,
 			if changes["body"] != nil && !fields.Changed("method") {
 				changes["method"] = http.MethodPost
 			}
-			if len(changes)+len(headers) == 0 && !terms.changed() {
+			if len(changes)+len(headers) == 0 && !terms.changed() && !payout.changed() {
 				return usage.Errorf("%s: nothing to set: specify fields such as --url; see: %s --help", cmd.CommandPath(), cmd.CommandPath())
 			}
 			c, err := o.Client()
@@ -126,7 +128,7 @@ set them again.`,
 			if err != nil && !client.HasKind(err, api.KindNotFound) {
 				return err
 			}
-			if err := terms.applyTo(partner); err != nil {
+			if err := cmp.Or(terms.applyTo(partner), payout.applyTo(partner)); err != nil {
 				return err
 			}
 			maps.Copy(partner, changes)
@@ -151,6 +153,9 @@ set them again.`,
 		},
 	}
 	o.Register(cmd)
+	fields.String("display-name", "", "the partner's `name` as people see it, in any script")
+	fields.String("email", "", "the partner's email `address`")
+	fields.String("note", "", "`text` for those who manage partners; the partner doesn't see it")
 	fields.String("url", "", "`URL` to call, with macros such as {click_id}, {payout} and {sub1}")
 	fields.String("method", "", "`GET`, or POST with the parameters as a form")
 	fields.String("body", "", "`JSON` to post, with macros in its values")
@@ -164,6 +169,7 @@ set them again.`,
 	fields.String("secret", "", "`secret` that signs the postbacks: whsec_ and 24 to 64 bytes in base64")
 	cmd.Flags().AddFlagSet(fields)
 	terms.register(cmd)
+	payout.register(cmd)
 	cmd.Flags().BoolVar(&sign, "sign", false, "create a new secret that signs the postbacks, and print it")
 	cmd.MarkFlagsMutuallyExclusive("sign", "secret")
 	return cmd

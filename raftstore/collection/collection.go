@@ -65,9 +65,13 @@ type Type[T any] struct {
 	CheckStored func(v *T) error
 	// BeforeWrite is called while a write is applied, after its precondition was checked. old or next is nil
 	// if the object doesn't exist. It may refuse the write, but only before it has changed anything.
+	// It may set the fields of next that depend on old or on the time.
 	BeforeWrite func(tx *module.Tx, at module.Stamp, name string, old, next *T) (refusal, err error)
 	// RecordUnchanged lists an object in the history even if the write didn't change it.
 	RecordUnchanged bool
+	// Private lists the JSON fields whose values the history must not keep. It shows only that they changed. Such
+	// a change can't be undone, and undoing a deletion restores the object without them.
+	Private []string
 
 	// AppendEntry and DecodeEntry replace the default encoding of records, which is the revision followed by
 	// JSON. Command converts a write to the command of a type that doesn't use [Type.Kind].

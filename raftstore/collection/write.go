@@ -82,7 +82,7 @@ func (c *Collection[T]) Apply(w Write[T], tx *module.Tx, at module.Stamp) (modul
 		}
 	}
 	if was, is := jsonOf(before), jsonOf(w.Value); tx.Change != nil && (t.RecordUnchanged || !bytes.Equal(was, is)) {
-		if err := tx.Change.AddObject(t.Noun, w.Name, was, is); err != nil {
+		if err := tx.Change.AddObject(t.Noun, w.Name, t.hide(was, nil), t.hide(is, was)); err != nil {
 			return module.Result{}, err
 		}
 	}
@@ -119,7 +119,9 @@ func (t *Type[T]) revert(h module.Host, o history.ObjectDiff, force bool) (modul
 	}
 	created, deleted := len(o.Before) == 0, len(o.After) == 0
 	switch {
-	case (created || deleted) && !force && !bytes.Equal(present, o.After):
+	case t.editsPrivate(o):
+		return module.Irreversible(h, o, force)
+	case (created || deleted) && !force && !bytes.Equal(t.hide(present, nil), o.After):
 		return nil, nil
 	case !exists && (created || !deleted):
 		return nil, nil // The history has only the fields that changed.
@@ -129,6 +131,7 @@ func (t *Type[T]) revert(h module.Host, o history.ObjectDiff, force bool) (modul
 		return t.command(w), nil
 	}
 	w.Value = new(T)
+	o.Before, _ = t.withoutPrivate(o.Before)
 	if ok, err := o.Revert(present, force, w.Value); !ok || err != nil {
 		return nil, err
 	}

@@ -24,6 +24,7 @@ func beforeWrite(tx *module.Tx, at module.Stamp, name string, old, next *Partner
 		if conflict, err := couponConflict(tx, name, next.Coupons); conflict != nil || err != nil {
 			return conflict, err
 		}
+		next.stampPayout(old, at.Time)
 	}
 	if old != nil {
 		if err := conversions.ChangeTerms(tx, name, old.Terms(), next.Terms(), at.Time); err != nil {

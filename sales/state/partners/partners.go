@@ -58,12 +58,12 @@ type Entry = collection.Entry[Partner]
 // HistoryKind identifies partners in the history.
 const HistoryKind = "partner"
 
-// A deleted partner that an undo restores lacks its pending postbacks.
+// A deleted partner that an undo restores lacks its pending postbacks and its private fields.
 var partnerType = &collection.Type[Partner]{
 	Noun: HistoryKind, Plural: "partners", Max: MaxPartners,
 	Bucket:      module.Bucket{Number: 22, Name: Bucket, Level: module.LevelHistory},
 	Validate:    func(name string, p *Partner) error { return cmp.Or(CheckName(name), p.Validate()) },
-	CheckStored: (*Partner).validateCommission, RecordUnchanged: true,
+	CheckStored: (*Partner).validateCommission, RecordUnchanged: true, Private: privateFields,
 }
 
 // Partners gives a node access to the cluster's partners and postbacks. It is safe for concurrent

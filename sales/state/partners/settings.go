@@ -33,6 +33,7 @@ type Partner struct {
 	Commission *commission.Terms `json:"commission,omitempty"`
 	Body       BodyTemplate      `json:"body,omitempty"`    // if not empty, is posted instead of the form
 	Headers    map[string]string `json:"headers,omitempty"` // extra request headers, with encrypted values
+	Person
 }
 
 // Limits on the number of partners and on their fields.
@@ -65,8 +66,8 @@ func fieldError(field, format string, args ...any) error {
 	return &link.FieldError{Field: field, Problem: fmt.Sprintf(format, args...)}
 }
 
-// Validate returns a *[link.FieldError] if p is invalid. It also normalizes Method, Share, Coupons and
-// Commission.
+// Validate returns a *[link.FieldError] if p is invalid. It also normalizes Method, Share, Coupons,
+// Commission and Person.
 func (p *Partner) Validate() error {
 	if _, err := ParseURL(p.URL); err != nil && p.URL != "" {
 		return err
@@ -101,12 +102,18 @@ func (p *Partner) Validate() error {
 	if err := p.validateCommission(); err != nil {
 		return err
 	}
+	if err := p.Person.validate(); err != nil {
+		return err
+	}
 	_, err := p.Key()
 	return err
 }
 
 // Level returns the command level that is needed to store p.
 func (p *Partner) Level() uint64 {
+	if p.Person != (Person{}) {
+		return module.LevelCredit
+	}
 	if p.URL == "" || len(p.Coupons) > 0 || p.Commission != nil || p.Body != "" || len(p.Headers) > 0 {
 		return module.LevelLedger
 	}
