@@ -52,6 +52,10 @@ type sessionResponse struct {
 	PublicURL  string `json:"public_url,omitempty"`  // the setting of that name
 	ConsoleURL string `json:"console_url,omitempty"` // the public console, if it is on
 
+	ProgramName         string `json:"program_name,omitempty"`          // the setting of that name
+	ProgramPaymentTerms string `json:"program_payment_terms,omitempty"` // the setting of that name
+	CouponLinks         bool   `json:"coupon_links,omitempty"`          // a connected store lets links apply coupons
+
 	// Person is nil unless the user has signed in through single sign-on.
 	Person    *sessionPerson `json:"person,omitempty"`
 	ExpiresAt time.Time      `json:"expires_at,omitzero"` // zero for a token that never expires
@@ -214,6 +218,8 @@ func (s *Server) getSession(w *response, r *request) error {
 func (s *Server) describeCaller(w *response, r *request) error {
 	settings, _ := s.opts.Store.SettingsWithRevision()
 	it := sessionResponse{By: s.author(r).Name, Scopes: toStrings(r.caller.scopes), PublicURL: settings.PublicURL}
+	it.ProgramName, it.ProgramPaymentTerms = settings.ProgramName, settings.ProgramPaymentTerms
+	it.CouponLinks = s.hasShopifyStore()
 	if r.caller.partner() == "" {
 		it.ConsoleURL = settings.ConsoleURL()
 	}

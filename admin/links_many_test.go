@@ -228,6 +228,18 @@ func TestPublicURL(t *testing.T) {
 	}
 }
 
+func TestSessionDescribesTheProgram(t *testing.T) {
+	a := newStoreAPI(t)
+	a.do(call{method: "PATCH", path: "/v1/settings", body: `{"program_name":" 海辺 Friends ","program_payment_terms":"We pay monthly."}`}).want(t, 200, "")
+	for _, bad := range []string{`{"program_name":"a\nb"}`, `{"program_payment_terms":"` + strings.Repeat("a", 501) + `"}`} {
+		a.do(call{method: "PATCH", path: "/v1/settings", body: bad}).want(t, 400, "invalid")
+	}
+	r := a.do(call{method: "GET", path: "/v1/session"})
+	if want := `"program_name":"海辺 Friends","program_payment_terms":"We pay monthly."`; !strings.Contains(r.body, want) {
+		t.Errorf("got %s, want %s", r.body, want)
+	}
+}
+
 func TestHugeBulkEditIsRefusedBeforeItIsDecoded(t *testing.T) {
 	r := newStoreAPI(t).post("/v1/bulk/links", `{"delete":true,"links":[`+strings.Repeat(`{"slug":"a,:["},`, 100_000)+`{"unknown":1}]}`)
 	r.want(t, 400, "invalid")

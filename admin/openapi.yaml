@@ -751,6 +751,8 @@ paths:
         - {name: commission, in: query, description: 'Commission for the rows that have none, such as `10%` or `5.00 USD`', schema: {type: string}}
         - {name: target, in: query, description: Destination URL for the rows that have none, schema: {type: string}}
         - {name: hold_days, in: query, description: Holding period for the rows that have none, schema: {type: integer, minimum: 0, maximum: 365, default: 0}}
+        - {name: query, in: query, description: What the new links do with the visitor's parameters, schema: {type: string, enum: [drop, append, override], default: drop}}
+        - {name: product_links, in: query, description: 'Also create a prefix link such as `mia-berg/*` to any page of the destination''s host, for existing partners too. A Stripe payment link gets none, nor does a destination without the click ID in its query', schema: {type: boolean, default: false}}
       requestBody:
         content:
           text/csv: {schema: {type: string}}
@@ -3545,6 +3547,9 @@ components:
               scopes: {type: array, items: {$ref: '#/components/schemas/Scope'}}
               public_url: {type: string, description: The setting of that name; absent if unset}
               console_url: {type: string, description: The address of the public console; absent if that is off}
+              program_name: {type: string, description: The setting of that name; absent if it isn't set}
+              program_payment_terms: {type: string, description: The setting of that name; absent if it isn't set}
+              coupon_links: {type: boolean, description: 'A Shopify store is connected, so links to it can apply coupons; absent means false'}
               person:
                 type: object
                 description: Only after single sign-on
@@ -3955,6 +3960,8 @@ components:
         history_days: {type: integer, minimum: 0, maximum: 3650, description: How many days changes are kept; 0 means none are. Absent means 90}
         copy_clicks: {type: boolean, description: Whether each node's clicks and counts have a copy on another node. Absent means true}
         public_console: {type: boolean, description: 'The console is served at `public_url` and `/_/console/`; absent means false'}
+        program_name: {type: string, description: Name of the partner program; absent if it has none}
+        program_payment_terms: {type: string, description: When partners are paid; absent if it isn't set}
         public_partner_page: {type: boolean, description: 'The partner page is served at `public_url` and `/_/partner/`; absent means false'}
         partner_page_host: {type: string, description: 'Host name on which the visitors'' ports serve the partner page instead of links; absent means none'}
         acme: {$ref: '#/components/schemas/AuthoritySettings'}
@@ -3993,6 +4000,8 @@ components:
         private_networks: {type: [array, 'null'], maxItems: 100, items: {type: string}, description: 'Such as `10.0.0.0/8`'}
         alerts: {$ref: '#/components/schemas/AlertSettings'}
         public_console: {type: [boolean, 'null'], description: 'Serve the console at `public_url` and `/_/console/`, to people who are signed in. `public_url` must use https'}
+        program_name: {type: [string, 'null'], maxLength: 100, description: 'Name of the partner program, which heads the partner page'}
+        program_payment_terms: {type: [string, 'null'], maxLength: 500, description: 'A sentence about when you pay, which partners see with their balance'}
         public_partner_page: {type: [boolean, 'null'], description: 'Serve the partner page at `public_url` and `/_/partner/`. `public_url` must use https'}
         partner_page_host: {type: [string, 'null'], description: 'A host name that has no links, such as `partners.example.com`. Over HTTPS, it serves the partner page and the GET routes of tokens that are bound to a partner, and nothing else'}
         copy_clicks: {type: [boolean, 'null'], description: 'Default true. False deletes the copies, so reports lack a node''s clicks while it is down, and for good if its disk is lost'}

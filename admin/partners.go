@@ -237,7 +237,7 @@ func (s *Server) testPartner(w *response, r *request) error {
 	return w.json(http.StatusOK, s.opts.TryPartner(ctx, e.Value))
 }
 
-var partnerImportParams = []string{"dry_run", "column", "skip_column", "commission", "target", "hold_days"}
+var partnerImportParams = []string{"dry_run", "column", "skip_column", "commission", "target", "hold_days", "query", "product_links"}
 
 // importPartners creates the partners in the request body and their links, unless a row is invalid.
 func (s *Server) importPartners(w *response, r *request) (err error) {
@@ -248,6 +248,14 @@ func (s *Server) importPartners(w *response, r *request) (err error) {
 	days, err := r.number("hold_days", 0, commission.MaxHoldDays, 0)
 	if o.HoldDays = int(days); err != nil {
 		return err
+	}
+	if o.ProductLinks, err = r.bool("product_links"); err != nil {
+		return err
+	}
+	if mode := r.query.Get("query"); mode != "" {
+		if err := o.Query.UnmarshalText([]byte(mode)); err != nil {
+			return api.NewProblem(api.KindBadParameter, "query: %v", err).At("query", mode)
+		}
 	}
 	dryRun, err := r.bool("dry_run")
 	if err != nil {
@@ -285,5 +293,5 @@ func (s *Server) importPartners(w *response, r *request) (err error) {
 	return w.json(http.StatusOK, plan.PartnerImportResult)
 }
 
-// partnerImportTimeout allows for two writes for each of the maximum number of partners.
+// partnerImportTimeout allows for three writes for each of the maximum number of partners.
 const partnerImportTimeout = 5 * time.Minute

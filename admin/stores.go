@@ -200,3 +200,13 @@ func (s *Server) listStoreEvents(w *response, r *request) error {
 	out.Events, out.MissingNodes = nonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
 	return w.json(http.StatusOK, out)
 }
+
+// hasShopifyStore reports whether a Shopify store is connected.
+func (s *Server) hasShopifyStore() bool {
+	for _, store := range s.opts.Stores.Stores() {
+		if store.Value.Kind == stores.Shopify {
+			return true
+		}
+	}
+	return false
+}

@@ -56,6 +56,9 @@ func (c putSettings) Level() uint64 {
 	if s.SSO != nil && slices.ContainsFunc(s.SSO.Grants, func(g link.SSOGrant) bool { return slices.Contains(g.Scopes, link.ScopeManage) }) {
 		return levelCredit
 	}
+	if s.ProgramName != "" || s.ProgramPaymentTerms != "" {
+		return levelCredit
+	}
 	if s.Alerts != nil || s.CopyClicks != nil || s.PublicURL != "" {
 		return levelLedger
 	}

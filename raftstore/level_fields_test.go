@@ -56,7 +56,7 @@ partner: body coupons headers
 	levelCredit: `
 partner: display_name email note payout_replaced payout_set_at
 	payout.business payout.details payout.email payout.holder payout.method
-settings: public_console public_partner_page sso.grants.email statement_time_zone`,
+settings: program_name program_payment_terms public_console public_partner_page sso.grants.email statement_time_zone`,
 }
 
 // A command needs exactly the level that introduced the fields that it has.

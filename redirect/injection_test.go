@@ -42,6 +42,10 @@ type injectionTester struct {
 	slugs     []string
 	wantNames string // header names of a normal redirect, one per line
 
+	// copiesQuery is set if the links pass on the visitor's query, which keeps its backslashes. Browsers
+	// read a backslash as a slash only before the query.
+	copiesQuery bool
+
 	head, names, location []byte // of the latest request and its response
 
 	conn net.Conn // used by sendOverSocket; nil if not connected
@@ -241,8 +245,10 @@ func (i *injectionTester) checkRedirect(t testing.TB) {
 	if err != nil || u.Scheme != "https" || u.Host != injectionHost || u.User != nil {
 		t.Fatalf("%q leads to %q (%v)", i.head, i.location, err)
 	}
-	for _, c := range i.location {
-		if c <= ' ' || c >= 0x7f || c == '\\' {
+	beforeQuery, _, _ := bytes.Cut(i.location, []byte("?"))
+	for at, c := range i.location {
+		isCopied := i.copiesQuery && at > len(beforeQuery)
+		if c <= ' ' || c >= 0x7f || c == '\\' && !isCopied {
 			t.Fatalf("%q leads to %q", i.head, i.location)
 		}
 	}

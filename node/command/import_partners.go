@@ -45,6 +45,8 @@ would earn on them. Existing partners and links are never changed, so you can ad
 	params.String("commission", "", "`rate` for the rows that have none, such as 10% or '5.00 USD'")
 	params.String("target", "", "destination `URL` for the rows that have none")
 	params.String("hold-days", "", "`number` of days until a commission is payable, for the rows that have none (default 0)")
+	params.String("query", "", "`mode` for the visitor's parameters on the new links: drop, append or override (default drop)")
+	params.Bool("product-links", false, "let the partners, also existing ones, link to any page of their destination's host")
 	cmd.Flags().AddFlagSet(params)
 	return cmd
 }

@@ -27,7 +27,7 @@ const checkoutTime = 8 * time.Second
 func (d *demo) runLive(ctx context.Context) {
 	start := time.Now()
 	first := newVisitor(d.rand)
-	first.slug, first.query = "creators/sandal-fan", "sub1=story" // The partner's page gets an order at once.
+	first.slug, first.query = "creators/sandal-fan", "sub1=bio" // The partner's page gets an order at once.
 	d.visit(ctx, &first, true)
 	for next := start; retry.Sleep(ctx, 250*time.Millisecond); {
 		now := time.Now()
@@ -46,7 +46,7 @@ func (d *demo) runLive(ctx context.Context) {
 
 // visit requests v's link, without following the redirect.
 func (d *demo) visit(ctx context.Context, v *visitor, buys bool) {
-	res, _, err := send(ctx, http.MethodGet, "http://"+d.node.Listen+"/"+v.slug+"?"+v.query, v.header(), "")
+	res, _, err := send(ctx, http.MethodGet, "http://"+d.node.Listen+"/"+v.path()+"?"+v.query, v.header(), "")
 	if err == nil && buys {
 		d.buy(v, res.Header.Get("Location"), time.Now().Add(checkoutTime))
 	}

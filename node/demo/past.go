@@ -124,6 +124,9 @@ func (p *past) writeClicks(ctx context.Context, end time.Time) (err error) {
 			return err
 		}
 	}
+	if current[shopSlug], err = p.node.Store.Get(link.Key{Domain: link.AnyDomain, Match: link.Prefix, Slug: shopSlug}); err != nil {
+		return err
+	}
 	for ; p.until.Before(end); p.until = p.until.Add(p.nextClick(p.until)) {
 		v := newVisitor(p.rand)
 		l := current[v.slug]

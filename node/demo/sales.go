@@ -16,7 +16,7 @@ import (
 const buyerShare = 1.0 / 70
 
 // coupons holds the code that the visitors of a partner's link often use.
-var coupons = map[string]string{"creators/sandal-fan": "SANDALFAN10", "creators/beach-blog": "BEACH15"}
+var coupons = map[string]string{"creators/sandal-fan": "SANDALFAN10", shopSlug: "SANDALFAN10", "creators/beach-blog": "BEACH15"}
 
 // A sale is one report about a purchase: a webhook of the store, or a postback of the app's network.
 type sale struct {

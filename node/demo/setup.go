@@ -10,8 +10,9 @@ import (
 
 // Links that need special treatment.
 const (
-	splitSlug = "summer/sale" // has two variants
-	appSlug   = "app"         // has rules, and its sales are reported by postbacks
+	splitSlug = "summer/sale"  // has two variants
+	shopSlug  = "sandal-fan/*" // carries a partner's product links
+	appSlug   = "app"          // has rules, and its sales are reported by postbacks
 )
 
 const (
@@ -22,11 +23,12 @@ const (
 // setUpCalls are the requests that configure the shop.
 var setUpCalls = []call{
 	{"PATCH /v1/settings", `{"conversions":{"default_currency":"EUR"}}`},
+	{"PATCH /v1/settings", `{"program_name":"Sun & Sand Creators","program_payment_terms":"We pay in the first week of each month."}`},
 	// These alerts would be about the machine that happens to run the demo.
 	{"PATCH /v1/settings", `{"alerts":{"mute":["TurnoutClicksUnsynced","TurnoutDiskNearlyFull","TurnoutOverloaded"]}}`},
 	{"PUT /v1/domains/go.shop.example", `{"default_target":"https://shop.example/"}`},
 	{"PUT /v1/stores/" + storeName, `{"kind":"shopify","secret":"` + storeSecret + `"}`},
-	{"PUT /v1/partners/sandal-fan", `{"links":["creators/sandal-fan"],"coupons":["SANDALFAN10"],"commission":{"percent":"12"}}`},
+	{"PUT /v1/partners/sandal-fan", `{"links":["creators/sandal-fan","sandal-fan/*"],"coupons":["SANDALFAN10"],"commission":{"percent":"12"}}`},
 	{"PUT /v1/partners/beach-blog", `{"links":["creators/beach-blog"],"coupons":["BEACH15"],"commission":{"percent":"10","hold_days":7}}`},
 	{"PUT /v1/partners/travel-podcast", `{"tags":["podcast"],"commission":{"amount":"5.00"}}`},
 	{"POST /v1/tokens", `{"name":"ad-agency","scopes":["links:read","reports:read"],"tags":["summer"]}`},
@@ -42,6 +44,7 @@ var links = map[string]string{
 	"newsletter/weekly":   `{"target":"https://shop.example/new?cid={click_id}","query":"append","tags":["newsletter"]}`,
 	"creators/sandal-fan": `{"target":"https://shop.example/sandals?cid={click_id}","tags":["creators"]}`,
 	"creators/beach-blog": `{"target":"https://shop.example/beach?cid={click_id}","tags":["creators"]}`,
+	shopSlug:              `{"target":"https://shop.example/{+path}?cid={click_id}","query":"append","tags":["creators"]}`,
 	appSlug: `{"target":"https://shop.example/app?cid={click_id}","tags":["app"],"rules":[
 		{"when":{"os":["iOS"]},"target":"https://ios.apps.example/shop?cid={click_id}"},
 		{"when":{"os":["Android"]},"target":"https://android.apps.example/shop?cid={click_id}"}]}`,

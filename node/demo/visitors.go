@@ -40,9 +40,13 @@ var browsers = map[string][]browser{
 
 var languages = map[string]string{"DE": "de", "AT": "de", "CH": "de", "FR": "fr", "GB": "en", "NL": "nl", "ES": "es", "PL": "pl", "IT": "it"}
 
+// posts lists the labels that creators use, and the products that they link to.
+var posts = []struct{ label, page string }{{"story-3", "products/cork-sandals"}, {"haul-video", "products/straw-hat"}, {"bio", ""}}
+
 // A visitor is someone who follows a link.
 type visitor struct {
 	slug, query               string
+	page                      string // the rest of the path, if slug is shopSlug
 	country, device, referrer string
 	browser                   browser
 	person                    int // visitors with the same number have the same address
@@ -60,10 +64,17 @@ func newVisitor(r *rand.Rand) visitor {
 	case group == "newsletter":
 		v.query, v.referrer = "utm_source=newsletter&utm_medium=email&utm_campaign=weekly", ""
 	case group == "creators":
-		v.query = "sub1=" + []string{"story", "video", "bio"}[r.IntN(3)]
+		post := posts[r.IntN(len(posts))]
+		v.query = "sub1=" + post.label
+		if name == "sandal-fan" && post.page != "" {
+			v.slug, v.page = shopSlug, post.page
+		}
 	}
 	return v
 }
+
+// path returns the path that the visitor requests, without its leading slash.
+func (v *visitor) path() string { return strings.Replace(v.slug, "*", v.page, 1) }
 
 // address returns the visitor's IP address, in the range that is reserved for documentation.
 func (v *visitor) address() string { return fmt.Sprintf("2001:db8:%x::", 1+v.person) }
@@ -102,6 +113,7 @@ func (v *visitor) click(l *link.Link, id []byte, at time.Time) *click.Click {
 		variant := l.Split[v.person%len(l.Split)]
 		c.Variant, target = *variant.ID, variant.Target
 	}
+	target = strings.Replace(target, "{+path}", v.page, 1)
 	c.Target = []byte(strings.Replace(target, "{click_id}", string(id), 1))
 	return c
 }

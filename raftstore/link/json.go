@@ -169,6 +169,10 @@ func DecodeSettings(b []byte) (Settings, error) {
 			err = v.DecodeBool(&s.PublicConsole)
 		case "public_partner_page":
 			err = v.DecodeBool(&s.PublicPartnerPage)
+		case "program_name":
+			err = v.DecodeString(&s.ProgramName)
+		case "program_payment_terms":
+			err = v.DecodeString(&s.ProgramPaymentTerms)
 		case "partner_page_host":
 			err = v.DecodeString(&s.PartnerPageHost)
 		case "acme":

@@ -66,6 +66,11 @@ type Settings struct {
 	// are omitted when false because older versions reject them.
 	PublicConsole     bool `json:"public_console,omitempty"`
 	PublicPartnerPage bool `json:"public_partner_page,omitempty"`
+
+	// ProgramName and ProgramPaymentTerms are the partner program's name and a sentence about when it pays,
+	// which the partner page shows. They are omitted when empty because older versions reject them.
+	ProgramName         string `json:"program_name,omitempty"`
+	ProgramPaymentTerms string `json:"program_payment_terms,omitempty"`
 }
 
 // CopiesClicks reports whether each node's click data should have a copy on another node.
@@ -136,6 +141,7 @@ func (s *Settings) Canonicalize() error {
 		}
 	}
 	s.AllowedSchemes, s.AllowedTargetHosts = schemes, hosts
+	s.ProgramName, s.ProgramPaymentTerms = strings.TrimSpace(s.ProgramName), strings.TrimSpace(s.ProgramPaymentTerms)
 	if err := s.canonicalizePublicURL(); err != nil {
 		return err
 	}
@@ -204,6 +210,9 @@ func (s *Settings) Validate() error {
 		return err
 	}
 	if err := s.checkPartnerPage(); err != nil {
+		return err
+	}
+	if err := s.checkProgram(); err != nil {
 		return err
 	}
 	if days := s.HistoryDaysOr(0); days < 0 || days > MaxHistoryDays {

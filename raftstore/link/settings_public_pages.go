@@ -1,8 +1,11 @@
 package link
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"turnout/internal/strictjson"
 )
@@ -25,6 +28,22 @@ func (s *Settings) ConsoleURL() string {
 func (s *Settings) checkPublicPages() error {
 	if (s.PublicConsole || s.PublicPartnerPage) && !strings.HasPrefix(s.PublicURL, "https://") {
 		return strictjson.Errorf("public_url", "is %s, but publishing the console or the partner page needs an address such as https://go.example.com", quote(s.PublicURL))
+	}
+	return nil
+}
+
+// checkProgram checks the texts that the partner page shows about the program.
+func (s *Settings) checkProgram() error {
+	return cmp.Or(checkTextLine("program_name", s.ProgramName, 100), checkTextLine("program_payment_terms", s.ProgramPaymentTerms, 500))
+}
+
+// checkTextLine checks that the value of a field is one line of at most limit characters.
+func checkTextLine(field, text string, limit int) error {
+	if n := utf8.RuneCountInString(text); n > limit {
+		return strictjson.Errorf(field, "has %d characters; want at most %d", n, limit)
+	}
+	if strings.ContainsFunc(text, unicode.IsControl) {
+		return strictjson.Errorf(field, "%s has a line break or a control character; want one line of text", quote(text))
 	}
 	return nil
 }

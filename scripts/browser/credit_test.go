@@ -88,7 +88,7 @@ func TestSaleFromALinkThatWasAssignedLaterIsHeld(t *testing.T) {
 	// The partner learns that the sale is held, but not why.
 	partner := openPage(t)
 	partner.signInAs(n, n.createToken(`{"partner":"leo"}`))
-	partner.click("Orders")
+	partner.click("Sales")
 	partner.wantColumn("Sales", "Status", "Sale Held for review")
 
 	p.click("1001")

@@ -109,8 +109,10 @@ func TestDemo(t *testing.T) {
 	checkDemoIsOffline(p)
 
 	p.do(chromedp.Navigate(partnerPage))
-	p.waitText(demoNotice, "SANDALFAN10")
+	p.waitText(demoNotice, "Sun & Sand Creators")
 	p.screenshot("demo-partner-page")
+	p.click("Links")
+	p.waitText("SANDALFAN10", "Link to a product", "haul-video")
 	address, _, _ := strings.Cut(console, "#")
 	p.do(chromedp.Navigate(address + "docs"))
 	p.waitText(demoNotice, "API reference")

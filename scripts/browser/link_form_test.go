@@ -60,13 +60,13 @@ func TestCreateAndEditLink(t *testing.T) {
 	p.click("Create link")
 	p.waitText("Link created. Destination URL: ", "Visitors from Switzerland or Austria on mobile, except those with src=mail")
 	l := n.storedLink("hats")
-	if want := "https://shop.example/de/Summer_Hats.html?x={{clik_id}}&utm_campaign=Hats%20%26%20caps&country={country}&click_id={click_id}#top"; l.Target != want {
+	if want := "https://shop.example/de/Summer_Hats.html?x={{clik_id}}&utm_campaign=Hats%20%26%20caps&country={country}&cid={click_id}#top"; l.Target != want {
 		t.Errorf("the target is\n%s, want\n%s", l.Target, want)
 	}
 	if l.Note != xssPayload || !slices.Equal(l.Tags, []string{"summer", "<i>tag</i>"}) {
 		t.Errorf("the link has the note %q and the tags %q", l.Note, l.Tags)
 	}
-	if got := n.visit("/hats", "AT", "203.0.113.7", iPhone); !strings.HasPrefix(got, "https://shop.example/alps?click_id=") {
+	if got := n.visit("/hats", "AT", "203.0.113.7", iPhone); !strings.HasPrefix(got, "https://shop.example/alps?cid=") {
 		t.Errorf("an Austrian is sent to %q", got)
 	}
 

@@ -163,11 +163,14 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	p.visit("partner?name=mia-berg", "no public address yet")
 	partner := openPage(t)
 	partner.do(chromedp.Navigate(p.createInvitation("Create invitation link")))
-	partner.waitText("You earn 5.00 EUR for each sale", xssPayload)
+	partner.waitText("You earn 5.00 EUR for each sale")
+	partner.click("Links")
+	partner.waitText(xssPayload)
+	partner.waitLoaded()
 	p.click("Delete")
 	p.click("Delete partner")
 	p.waitText("No partners yet.")
-	partner.click("Orders")
+	partner.click("Sales")
 	partner.waitText("Sign in")
 }
 

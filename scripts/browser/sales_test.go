@@ -164,7 +164,7 @@ func TestSaleIsAddedRefundedAndCorrected(t *testing.T) {
 	n.waitForAttribution()
 	p = openPage(t)
 	p.signInAs(n, n.createToken(`{"partner":"mia"}`))
-	p.click("Orders")
+	p.click("Sales")
 	p.wantColumn("Sales", "Status", "Sale", "Refunded", "Duplicate This sale was already counted.", "Refunded")
 	p.wantColumn("Sales", "Revenue", "70.00 USD", "50.00 USD", "80.00 USD", "150.00 USD")
 	p.checkAccessibility("portal-rejected")

@@ -55,10 +55,20 @@ func startShop(n *node, store mockstore.Store, attributes string) *mockShop {
 	mux.HandleFunc("POST /de/cart/update.js", func(_ http.ResponseWriter, r *http.Request) {
 		s.setCart(r.PostFormValue("attributes[turnout_click_id]"))
 	})
+	// Like Shopify's Hydrogen storefront, this passes the other parameters on to the page.
+	mux.HandleFunc("GET /discount/{code}", func(w http.ResponseWriter, r *http.Request) {
+		query := r.URL.Query()
+		query.Del("redirect")
+		http.SetCookie(w, &http.Cookie{Name: "discount_code", Value: r.PathValue("code"), Path: "/"})
+		http.Redirect(w, r, r.FormValue("redirect")+"?"+query.Encode(), http.StatusFound)
+	})
 	mux.HandleFunc("GET /order", func(w http.ResponseWriter, r *http.Request) {
 		order := &mockstore.Order{
 			ID: 1, Customer: 1, Time: time.Now(), Currency: "USD", Goods: 8000, Tax: 1520, Shipping: 495,
 			Reference: r.FormValue("client_reference_id") + s.getCart(), Landing: r.FormValue("entry"),
+		}
+		if coupon, err := r.Cookie("discount_code"); err == nil {
+			order.Coupon = coupon.Value
 		}
 		for _, e := range store.Paid(order) {
 			if err := e.Send(http.DefaultClient, n.visitor+"/_/stores/"+store.Kind(), secret, time.Now()); err != nil {

@@ -71,14 +71,14 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 		}
 	}
 	p.click("Links")
-	p.waitText("20 links")
+	p.waitText("40 links")
 	p.click("Select all")
 	p.click("Find and replace")
 	p.fill("Find", "old.example")
 	p.fill("Replace with", "new.example")
 	p.click("Preview")
-	p.click("Update 20 links")
-	p.waitText("20 links updated.")
+	p.click("Update 40 links")
+	p.waitText("40 links updated.")
 	wantHost("new.example")
 	p.click("Undo")
 	p.confirmUndo()
@@ -170,7 +170,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 		t.Fatal(err)
 	}
 	p.do(chromedp.Navigate(invitation))
-	p.waitText("You earn 10% of each sale.", "go.example/mia", "MIA10")
+	p.waitText("You earn 10% of each sale.")
 	if address := p.run("return location.href"); strings.Contains(address, "invite") {
 		t.Errorf("the address bar still shows %s", address)
 	}
@@ -186,7 +186,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	checkView("earnings")
 
 	p.click("Links")
-	p.waitText("Your coupons")
+	p.waitText("go.example/mia", "MIA10", "Results by label")
 	checkView("links")
 	p.click("QR code")
 	p.waitFor(`document.activeElement.textContent === "Download PNG"`) // A text field would open the keyboard.
@@ -198,7 +198,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	p.waitFigure("clicks", "2")
 	p.waitText("Germany")
 	checkView("clicks")
-	p.click("Orders")
+	p.click("Sales")
 	p.wantColumn("Sales", "Order", "#1002", "#1001")
 	checkView("orders")
 	p.click("Statements")
@@ -215,7 +215,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	// Renewing the invitation ends the session, and only the new link works.
 	manager.click("Renew")
 	renewed := withPort(manager.createInvitation("Renew invitation"))
-	p.click("Orders")
+	p.click("Sales")
 	p.waitText("open the invitation link")
 	p.run("location.href = " + quoted(invitation))
 	p.waitText("was revoked")

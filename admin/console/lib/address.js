@@ -16,6 +16,9 @@ export function shortURL(link, user) {
   return origin && `${origin}/${link.slug === "/" ? "" : link.slug.split("/").map(encodeURIComponent).join("/")}`;
 }
 
+/** prefixURL is like shortURL for a prefix link. It returns the start of the link's addresses, which ends with a slash. */
+export const prefixURL = (link, user) => shortURL({ domain: link.domain, slug: link.slug.slice(0, -1) }, user);
+
 // originOf returns the scheme, host and port for the links of a domain, or "" or null as described for shortURL.
 function originOf(domain, publicAddress) {
   const publicHost = publicAddress ? new URL(publicAddress).hostname : "";

@@ -6,14 +6,14 @@ import { Button } from "../ui/button.js";
 import { closeDialogs, confirmDialog, Dialogs } from "../ui/dialog.js";
 import { Notice, Page, Tabs } from "../ui/page.js";
 import { Toasts } from "../ui/toast.js";
-import { Clicks, Earnings, Links, Orders, Statements } from "./views.js";
+import { Clicks, Earnings, Links, Sales, Statements } from "./views.js";
 
 // views lists the parts of the page by the name in their address. needs is a permission from lib/session.js.
 const views = {
   "": { title: "Earnings", View: Earnings, needs: "readReports" },
   links: { title: "Links", View: Links, needs: "readLinks" },
   clicks: { title: "Clicks", View: Clicks, needs: "readReports" },
-  orders: { title: "Orders", View: Orders, needs: "readReports" },
+  orders: { title: "Sales", View: Sales, needs: "readReports" },
   statements: { title: "Statements", View: Statements, needs: "readReports" },
 };
 
@@ -42,8 +42,10 @@ export function Portal({ user }) {
     <div class="portal">
       <header>
         <div class="portal-account">
-          <span class="avatar" aria-hidden="true">${user.partner.name[0]}</span>
-          <strong class="truncate">${user.partner.name}</strong>
+          <div>
+            <strong class="truncate"><bdi>${user.program_name ?? "Partner program"}</bdi></strong>
+            <span class="muted truncate"><bdi>${user.partner.display_name || user.partner.name}</bdi></span>
+          </div>
           <${Button} kind="quiet" icon="logout" label="Sign out" onClick=${() => void leave()} />
         </div>
         <${Tabs} label="Main" tabs=${names.map((name) => ({ label: views[name].title, href: href(name), current: name === current }))} />

@@ -7,33 +7,37 @@ import { describeTerms, statementName } from "../pages/partners/terms.js";
 import { Breakdown } from "../pages/reports/breakdown.js";
 import { Summary } from "../pages/reports/summary.js";
 import { SalesTable } from "../pages/sales/table.js";
+import { Button } from "../ui/button.js";
 import { Card, Empty, Loaded, Page } from "../ui/page.js";
 import { PeriodPicker, readPeriod } from "../ui/period.js";
+import { Labels, ProductLinkMaker, useShops } from "./products.js";
 
-/** Earnings shows the partner's balance, what to share, and a chart. */
+const PaymentTerms = ({ user }) => user.program_payment_terms && html`<p class="muted" dir="auto">${user.program_payment_terms}</p>`;
+
+/** Earnings shows the partner's balance and a chart. */
 export function Earnings({ user, params }) {
-  const { name, commission, coupons } = user.partner;
+  const { name, commission } = user.partner;
   const history = useHistory(name);
   const period = readPeriod(params);
   const measures = commission ? ["commission", "sales", "revenue", "clicks"] : ["clicks", "sales", "revenue"];
+  const share = user.can.readLinks && html`<${Button} kind="primary" href=${href("links")}>Get your links<//>`;
   return html`
-    <${Page} title="Earnings" description=${commission && `You earn ${describeTerms(commission)}`}>
-      <${Card}><${Loaded} result=${history}>${({ total }) => html`<${Balance} total=${total} />`}<//><//>
-      <${Card} title="Your links and coupons">
-        ${user.can.readLinks && html`<${PartnerLinks} user=${user} limit=${3} moreHref=${href("links")} />`}
-        <${Coupons} codes=${coupons.slice(0, 3)} />
-      <//>
+    <${Page} title="Earnings" actions=${share} description=${commission && `You earn ${describeTerms(commission)}`}>
+      <${Card}><${Loaded} result=${history}>${({ total }) => html`<${Balance} total=${total} />`}<//><${PaymentTerms} user=${user} /><//>
       <${Summary} title="Performance" period=${period} measures=${measures} actions=${html`<${PeriodPicker} period=${period} />`} />
     <//>`;
 }
 
-/** Links lists the partner's links and coupons. */
-export function Links({ user }) {
-  const { coupons } = user.partner;
+/** Links has what the partner shares, and the results of their labels. */
+export function Links({ user, params }) {
+  const shops = useShops(user);
   return html`
-    <${Page} title="Links" description="You get credit for an order when the buyer follows your link or uses your coupon.">
-      <${Card} title="Your links"><${PartnerLinks} user=${user} /><//>
-      ${coupons.length > 0 && html`<${Card} title="Your coupons"><${Coupons} codes=${coupons} /><//>`}
+    <${Page} title="Links" description="You get credit for a sale when the buyer follows your link or uses your coupon.">
+      <${Card} title="Your links and coupons"><${PartnerLinks} user=${user} /><${Coupons} codes=${user.partner.coupons} /><//>
+      <${Loaded} result=${shops}>${(list) => list.length > 0 && html`
+        <${ProductLinkMaker} shops=${list} user=${user} />
+        ${user.can.readReports && html`<${Labels} partner=${user.partner} period=${readPeriod(params)} />`}`}
+      <//>
     <//>`;
 }
 
@@ -48,11 +52,11 @@ export function Clicks({ params }) {
     <//>`;
 }
 
-/** Orders lists the orders that the partner is credited with. */
-export function Orders({ user }) {
-  const empty = html`<${Empty} title="No orders yet.">Orders appear here within a minute of being placed.<//>`;
+/** Sales lists the sales that the partner is credited with. */
+export function Sales({ user }) {
+  const empty = html`<${Empty} title="No sales yet.">A sale appears here within a minute of the purchase.<//>`;
   return html`
-    <${Page} title="Orders" description="Orders from your links and coupons. Amounts are after refunds.">
+    <${Page} title="Sales" description="Sales from your links and coupons. Amounts are after refunds.">
       <${Card} flush><${SalesTable} query=${{}} hide=${["Partner"]} empty=${empty} user=${user} /><//>
     <//>`;
 }
@@ -72,19 +76,19 @@ function Statement({ name, month }) {
     <//>`;
 }
 
-function Months({ name }) {
-  const history = useHistory(name);
+function Months({ user }) {
+  const history = useHistory(user.partner.name);
   const hrefOf = ({ month }) => href("statements", { month });
   return html`
     <${Page} title="Statements" description="What you earned each month, and whether it has been paid.">
       <${Loaded} result=${history}>${(data) => html`
-        <${Card}><${Balance} total=${data.total} /><//>
+        <${Card}><${Balance} total=${data.total} /><${PaymentTerms} user=${user} /><//>
         <${Card} flush><${History} history=${data} hrefOf=${hrefOf} /><//>`}
       <//>
     <//>`;
 }
 
 /** Statements lists the partner's months, or shows the one in the address. */
-export function Statements({ user: { partner: { name } }, params }) {
-  return params.has("month") ? html`<${Statement} name=${name} month=${params.get("month")} />` : html`<${Months} name=${name} />`;
+export function Statements({ user, params }) {
+  return params.has("month") ? html`<${Statement} name=${user.partner.name} month=${params.get("month")} />` : html`<${Months} user=${user} />`;
 }

@@ -48,6 +48,9 @@ type Options struct {
 	Commission string // such as "10%" or "5.00 USD"
 	Target     string
 	HoldDays   int
+
+	Query        link.QueryMode // of each row's link, if it is new
+	ProductLinks bool           // also create each row's [ShopLink]
 }
 
 // A Plan is the result of reading a table.
@@ -56,6 +59,7 @@ type Plan struct {
 
 	store    Store
 	partners Partners
+	options  Options
 	settings link.Settings
 	existing map[string]partners.Entry
 	// owners maps the names, coupons and slugs of the rows so far, in lower case, to their lines.
@@ -68,7 +72,7 @@ type Plan struct {
 // writes nothing. The error is an [*textfile.FormatError], an [*api.Problem] for an invalid option, or a
 // read error.
 func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o Options) (_ *Plan, err error) {
-	p := &Plan{store: store, partners: known, existing: known.Partners(), owners: map[[2]string]int{}}
+	p := &Plan{store: store, partners: known, options: o, existing: known.Partners(), owners: map[[2]string]int{}}
 	p.Partners, p.Errors, p.Notices = []api.ImportedPartner{}, []api.LineError{}, []api.Notice{}
 	p.settings, _ = store.SettingsWithRevision()
 	currency := p.settings.ConversionSettings().DefaultCurrency
@@ -142,13 +146,20 @@ func (p *Plan) add(v api.ImportedPartner) error {
 	if err != nil {
 		return err
 	}
+	shop, err := p.newShopLink(&v)
+	if err != nil {
+		return err
+	}
 	if l != nil {
 		p.newLinks = append(p.newLinks, l)
+	}
+	if shop != nil {
+		p.newLinks = append(p.newLinks, shop)
 	}
 	if isNew {
 		p.newPartners = append(p.newPartners, partners.Entry{Name: v.Name, Value: partner})
 	}
-	if v.Unchanged = !isNew && l == nil; v.Unchanged {
+	if v.Unchanged = !isNew && l == nil && shop == nil; v.Unchanged {
 		p.Unchanged++
 	} else {
 		p.Created++
@@ -202,7 +213,7 @@ func (p *Plan) checkPartner(name string, partner *partners.Partner) (isNew bool,
 }
 
 // checkTaggedLinks rejects each row whose new partner would get existing links, because they have its name as a tag.
-// The link that the row itself describes is allowed, and is listed in the result.
+// The row's own link and its shop link are allowed, and are listed in the result.
 func (p *Plan) checkTaggedLinks(ctx context.Context) error {
 	type claim struct {
 		slug        string // of the row's link
@@ -221,8 +232,8 @@ func (p *Plan) checkTaggedLinks(ctx context.Context) error {
 		for _, tag := range o.Tags {
 			switch c := claims[string(tag)]; {
 			case c == nil:
-			case string(o.Domain) == link.AnyDomain && o.Match == link.Exact && string(o.Slug) == c.slug:
-				c.own.Add(link.AnyDomain, c.slug)
+			case string(o.Domain) == link.AnyDomain && o.Match != link.Regex && c.slug != "" && (string(o.Slug) == c.slug || string(o.Slug) == shopSlug(c.slug)):
+				c.own.Add(link.AnyDomain, string(o.Slug))
 			default:
 				c.others.Add(string(o.Domain), string(o.Slug))
 			}
@@ -257,6 +268,7 @@ func (p *Plan) newLink(v *api.ImportedPartner) (*link.Link, error) {
 		return nil, nil
 	}
 	l := link.New()
+	l.Query = p.options.Query
 	l.Slug, l.Target, l.Tags, l.Note = v.Slug, v.Target, []string{v.Name}, v.Label
 	if err := l.Canonicalize(); err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import { Picker } from "../../ui/picker.js";
 import { fieldLabel } from "./describe.js";
 import { URLField } from "./fields.js";
 import { mapDestinations } from "./form-values.js";
-import { addMacro, getParameter, hasClickID, isWebAddress, macros, setParameter, unknownMacros } from "./targets.js";
+import { addMacro, getParameter, hasClickID, isWebAddress, macros, setParameter, unknownMacros, withClickID } from "./targets.js";
 
 const utmParameters = [
   ["utm_source", "Source", "instagram"],
@@ -53,7 +53,7 @@ export function AttributionNotice({ form }) {
   const destinations = usedDestinations(values);
   const missing = destinations.filter((target) => !values.macros || !hasClickID(target));
   if (missing.length === 0 || values.honeypot) return null;
-  const fix = () => form.set({ macros: true, ...mapDestinations(values, (url) => (isWebAddress(url) && !hasClickID(url) ? addMacro(url, "click_id") : url)) });
+  const fix = () => form.set({ macros: true, ...mapDestinations(values, withClickID) });
   const subject = destinations.length > 1 ? `${missing.length} of the ${destinations.length} destinations` : "The destination";
   return html`
     <${Notice} tone="warning" action=${html`<${Button} onClick=${fix}>Add click ID<//>`}>

@@ -48,7 +48,7 @@ export function AdvancedSection({ form, isNew }) {
   const { match, status, query, referrer_policy: policy, macros } = form.values;
   const permanent = isPermanent(status);
   return html`
-    <${Section} title="Advanced" open=${match === "regex" || Number(status) !== 302 || query !== "drop" || Boolean(policy) || !macros}>
+    <${Section} title="Advanced" summary=${query === "drop" && "Campaign parameters aren't passed on"} open=${match === "regex" || Number(status) !== 302 || query === "override" || Boolean(policy) || !macros}>
       <div class="fields wide">
         <${SelectField} ...${field("query")} options=${choices.query} hint="Whether parameters on the short link, such as ?utm_source=mail, reach the destination." />
         <${SelectField} ...${field("status")} options=${choices.status}

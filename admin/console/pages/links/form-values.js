@@ -2,9 +2,9 @@
 import { FieldError } from "../../ui/form.js";
 import { isSet } from "./describe.js";
 
-/** newLink has the defaults of a link. */
+/** newLink has the defaults of a link. Unlike the API's, they pass on the visitor's parameters, so that a shop's analytics see the campaign. */
 export const newLink = {
-  domain: "*", slug: "", match: "exact", priority: 0, target: "", macros: true, status: 302, enabled: true, query: "drop", rules: [], split: [],
+  domain: "*", slug: "", match: "exact", priority: 0, target: "", macros: true, status: 302, enabled: true, query: "append", rules: [], split: [],
   sticky: true, honeypot: false, tags: [], note: "",
 };
 

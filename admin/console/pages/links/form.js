@@ -11,6 +11,7 @@ import { describeMessage, describeValue, fieldLabel } from "./describe.js";
 import { TagsField } from "./fields.js";
 import { AttributionNotice, DestinationField, UTMSection } from "./form-destination.js";
 import { AdvancedSection, FraudSection, LimitsSection } from "./form-options.js";
+import { assignPartner, PartnerFields } from "./form-partner.js";
 import { RulesEditor } from "./form-rules.js";
 import { SplitEditor } from "./form-split.js";
 import { changedFields, toFields, toKey, toValues } from "./form-values.js";
@@ -53,6 +54,8 @@ export function LinkForm({ link, isNew, user }) {
   const [conflict, setConflict] = useState(null);
   const [slugChosen, setSlugChosen] = useState(Boolean(link.slug));
   const { values } = form;
+  const origin = link.partner ? { href: href("partner", { name: link.partner }), label: "Partner" } : { href: href("links"), label: "Links" };
+  const back = isNew ? origin : { href: linkHref(link), label: linkName(link) };
 
   // rebase moves the user's edits to the current version of the link.
   async function rebase() {
@@ -63,8 +66,8 @@ export function LinkForm({ link, isNew, user }) {
     setBase(current);
     setConflict(theirs.length > 0 ? { current, theirs, mine } : null);
   }
-  async function update() {
-    const changes = changedFields(base, values);
+  async function update(edited) {
+    const changes = changedFields(base, edited);
     if (Object.keys(changes).length === 0) return base;
     try {
       return await patch(linkPath(base), changes, { headers: { "If-Match": `"${base.revision}"` } });
@@ -76,20 +79,22 @@ export function LinkForm({ link, isNew, user }) {
   }
   async function save() {
     try {
-      const saved = isNew ? await post("/v1/links", { ...toKey(values), ...toFields(values) }) : await update();
+      const { edited, updatePartners } = await assignPartner(values);
+      const saved = isNew ? await post("/v1/links", { ...toKey(edited), ...toFields(edited) }) : await update(edited);
       toast([isNew ? "Link created." : "Link saved.", ...(saved.notices ?? []).map(describeMessage)].join(" "));
-      navigate(linkHref(saved), { replace: true });
+      await updatePartners(saved);
+      navigate(link.partner ? back.href : linkHref(saved), { replace: true });
     } catch (problem) {
       throw explain(problem);
     }
   }
 
-  const setTarget = (target) => form.set(slugChosen || values.match !== "exact" ? { target } : { target, slug: suggestSlug(target) });
+  const slugFor = (target) => [values.partner, suggestSlug(target)].filter(Boolean).join("-");
+  const setTarget = (target) => form.set(slugChosen || values.match !== "exact" ? { target } : { target, slug: slugFor(target) });
   const setSlug = (slug) => {
     setSlugChosen(true);
     form.set({ slug });
   };
-  const back = isNew ? { href: href("links"), label: "Links" } : { href: linkHref(link), label: linkName(link) };
   const counted = (list, noun) => list.length > 0 && plural(list.length, noun);
   return html`
     <div class="link-form">
@@ -97,8 +102,9 @@ export function LinkForm({ link, isNew, user }) {
         <${Card}>
           <${Form} form=${form} guarded submit=${isNew ? "Create link" : "Save"} onSubmit=${save} onCancel=${() => navigate(back.href)}>
             <${DestinationField} values=${values} autofocus=${isNew} onChange=${setTarget} />
-            <${AttributionNotice} form=${form} />
+            ${!(values.partner && values.macros) && html`<${AttributionNotice} form=${form} />`}
             ${isNew && html`<${KeyFields} form=${form} user=${user} onSlugChange=${setSlug} />`}
+            <${PartnerFields} form=${form} user=${user} />
             <div class="fields wide">
               <${TagsField} name="tags" label="Tags" />
               <${TextField} name="note" label="Note" placeholder="Only your team sees this" rows="1" />

@@ -108,7 +108,7 @@ function StoredLink({ identity, mode, params, user }) {
   return html`<${LinkDetails} link=${link} params=${params} user=${user} reload=${result.reload} />`;
 }
 
-/** Link shows the link that params identify, or its form. Without a slug, it is the form for a new link, which gets the tags in params. */
+/** Link shows the link that params identify, or its form. Without a slug, it is the form for a new link, which gets the tags and the partner in params. */
 export default function Link({ params, user }) {
   const identity = { slug: params.get("slug"), domain: params.get("domain") || "*", match: params.get("match") };
   if (identity.slug) {
@@ -116,5 +116,5 @@ export default function Link({ params, user }) {
     return html`<${StoredLink} key=${linkHref(identity, { mode })} identity=${identity} mode=${mode} params=${params} user=${user} />`;
   }
   if (!user.can.writeLinks) return html`<${Page} title="No access" description="Your role can't create links. An admin can change that." back=${back} />`;
-  return html`<${LinkForm} link=${{ ...newLink, domain: identity.domain, tags: params.getAll("tag") }} isNew user=${user} />`;
+  return html`<${LinkForm} link=${{ ...newLink, domain: identity.domain, tags: params.getAll("tag"), partner: params.get("partner") }} isNew user=${user} />`;
 }

@@ -34,12 +34,14 @@ export function unknownMacros(target, slug) {
 /** isWebAddress reports whether a destination is a web page, and not an app or an email address. It may lack its scheme. */
 export const isWebAddress = (target) => /^https?:\/\/./i.test(target.trim()) || /^[^\s/:?#]+\.[^\s/:?#]+(:\d+)?([/?#]|$)/.test(target.trim());
 
-function splitURL(target) {
+/** splitURL returns the text before the query, the parameters as they are written, and the fragment with its "#". */
+export function splitURL(target) {
   const [, base, query = "", fragment = ""] = target.trim().match(/^([^?#]*)(?:\?([^#]*))?(#.*)?$/s);
   return { base, pairs: query.split("&").filter(Boolean), fragment };
 }
 
-function decode(text) {
+/** decode decodes the name or value of a parameter. */
+export function decode(text) {
   try {
     return decodeURIComponent(text.replaceAll("+", " "));
   } catch {
@@ -64,11 +66,15 @@ export const hasClickID = (target) => macroNames(target).some((name) => ["click_
 
 /** addMacro returns target with a macro as a new parameter. An existing parameter of that name keeps its value. */
 export function addMacro(target, macro) {
-  // A Stripe payment link passes on only this parameter.
-  let name = macro === "click_id" && /^(https:\/\/)?buy\.stripe\.com\//.test(target.trim()) ? "client_reference_id" : macro;
+  let name = macro;
+  // A Stripe payment link passes on only its own parameter.
+  if (macro === "click_id") name = /^(https:\/\/)?buy\.stripe\.com\//.test(target.trim()) ? "client_reference_id" : "cid";
   if (!["", `{${macro}}`].includes(getParameter(target, name))) name = `turnout_${macro}`;
   return setParameter(target, name, `{${macro}}`);
 }
+
+/** withClickID adds the click ID to a web address that lacks it. */
+export const withClickID = (target) => (isWebAddress(target) && !hasClickID(target) ? addMacro(target, "click_id") : target);
 
 /** suggestSlug derives a slug from the last words in the path of a destination, or else from the name of its site. */
 export function suggestSlug(target) {

@@ -2,9 +2,10 @@
 import { post, put } from "../../lib/api.js";
 import { html } from "../../lib/preact.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
-import { FieldError, Form, Section, SelectField, splitList, TextField, useForm } from "../../ui/form.js";
+import { CheckboxField, FieldError, Form, Section, SelectField, splitList, TextField, useForm } from "../../ui/form.js";
 import { toast, toastError } from "../../ui/toast.js";
 import { describeGivenLinks } from "../links/given-links.js";
+import { shopLinkFor } from "./shop.js";
 import { partnerPath, termsOf } from "./terms.js";
 
 const kinds = [["percent", "Percentage of each sale"], ["amount", "Fixed amount per sale"], ["none", "No commission"]];
@@ -26,6 +27,7 @@ function toValues(settings) {
   return {
     name: "",
     target: "",
+    productLinks: true,
     kind: !settings || terms?.percent ? "percent" : terms ? "amount" : "none",
     "commission.percent": terms?.percent ?? "",
     "commission.amount": terms?.amount ?? "",
@@ -79,17 +81,24 @@ async function planLink(name, target) {
   throw new FieldError(field === "target" ? "target" : "name", summary);
 }
 
+// linksOf returns the links to create for a result of planLink.
+function linksOf({ name, slug, target }, productLinks) {
+  const link = { slug, target, query: "append", tags: [name] };
+  return [link, productLinks && shopLinkFor(link)].filter(Boolean);
+}
+
 async function createPartner(values) {
   const link = values.target.trim() ? await planLink(values.name, values.target) : null;
   const name = link?.name ?? values.name.trim().toLowerCase().replace(/\s+/g, "-");
   const settings = toChanges(values);
   if (link || settings.links.length + settings.tags.length + Object.keys(settings.params).length === 0) settings.tags = [...new Set([name, ...settings.tags])];
-  if (link && settings.links.length > 0) settings.links.push(link.slug);
+  const links = link ? linksOf(link, values.productLinks) : [];
+  if (settings.links.length > 0) settings.links.push(...links.map(({ slug }) => slug));
   const saved = await put(partnerPath(name), settings, { headers: { "If-None-Match": "*" } }).catch((problem) => {
     throw problem.status === 412 ? new FieldError("name", `the partner ${name} already exists`) : problem;
   });
   toast([`${name} was added.`, ...describeGivenLinks(saved)].join(" "));
-  if (link && !link.unchanged) await post("/v1/links", { slug: link.slug, target: link.target, tags: [name] }).catch(toastError);
+  if (link && !link.unchanged) await Promise.all(links.map((one) => post("/v1/links", one))).catch(toastError);
   return name;
 }
 
@@ -129,6 +138,7 @@ function PartnerDialog({ partner, close }) {
           <${TextField} name="name" label="Name" hint="It becomes part of the partner's link, and can't be changed." maxlength="64" required autofocus />
           <${TextField} name="target" label="Destination URL" hint="Creates a link that tracks sales. Leave it empty if the partner only uses coupons."
             inputmode="url" placeholder="https://store.example/" />`}
+        ${form.values.target && html`<${CheckboxField} name="productLinks" label="Allow product links" hint="The partner can link to any page of that site." />`}
         <${TextField} name="coupons" label="Coupons" hint="Orders that use one of these codes count for the partner. Separate them with commas." />
         <${CommissionFields} values=${form.values} editing=${Boolean(partner)} />
         <${Section} title="Which clicks count" open=${Boolean(partner)}>

@@ -9,7 +9,7 @@ import { useSettled } from "../../lib/typing.js";
 import { adviceReader } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { ColumnMapper, columnParams, FileDrop, RowErrors } from "../../ui/columns.js";
-import { Form, Section, TextField } from "../../ui/form.js";
+import { CheckboxField, Form, Section, TextField } from "../../ui/form.js";
 import { Badge, Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { HostNotice, partnerPageAddress, saveInvitations } from "./invitation.js";
@@ -56,7 +56,7 @@ function Preview({ result, stale, onImport }) {
   const unpaid = partners.filter((row) => !row.commission && !row.unchanged).length;
   const submit = created > 0 ? `Import ${plural(created, "partner")}` : "Import";
   return html`
-    <${Card} title="Preview" description="Each link is tagged with its partner's name and set up to track sales.">
+    <${Card} title="Preview" description="Each link is set up to track sales.">
       <${Form} submit=${submit} disabled=${stale || rejected > 0 || created === 0} onSubmit=${onImport}>
         ${rejected > 0 && html`<${Notice} tone="bad">${plural(rejected, "row")} can't be imported. Nothing is created until all rows are valid.<//>`}
         <${RowErrors} errors=${errors.map((row) => ({ ...row, error: readAdvice(row).text }))} />
@@ -70,10 +70,10 @@ function Preview({ result, stale, onImport }) {
 
 function Mapping({ file, onDone }) {
   const [chosen, setChosen] = useState(null); // { header, columns }, once the user has changed a column
-  const [typed, setTyped] = useState({ commission: "", target: "", hold_days: "" });
+  const [typed, setTyped] = useState({ commission: "", target: "", hold_days: "", product_links: true });
   const defaults = useSettled(typed);
   const skipped = chosen?.header.filter((name) => !Object.values(chosen.columns).includes(name));
-  const query = { ...defaults, column: columnParams(chosen?.columns ?? {}), skip_column: skipped };
+  const query = { ...defaults, query: "append", column: columnParams(chosen?.columns ?? {}), skip_column: skipped };
   const result = useLoad((signal) => preview(file, query, signal), [file, JSON.stringify(query)]);
   const header = result.data?.header ?? chosen?.header;
   const found = Object.fromEntries((result.data?.columns ?? []).map((column) => [column.field, column.name]));
@@ -93,6 +93,7 @@ function Mapping({ file, onDone }) {
             <${TextField} label="Default holding period in days" type="number" min="0" max="365" placeholder="0" ...${field("hold_days")} />
           </div>
         <//>
+        <${CheckboxField} label="Allow product links" hint="Partners can link to any page of their destination's site." ...${field("product_links")} />
         ${data.problem && html`<${Notice} tone="warning">${data.problem}<//>`}
       <//>
       ${!data.problem && html`<${Preview} result=${data} stale=${result.loading || typed !== defaults} onImport=${run} />`}`}

@@ -1,62 +1,29 @@
 import { del, get } from "../../lib/api.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
-import { href, hrefWith, linkHref, navigate } from "../../lib/router.js";
+import { href, hrefWith, navigate } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
 import { confirmDialog } from "../../ui/dialog.js";
 import { Card, Empty, Loaded, Page, Tabs } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
-import { PublicAddressNotice } from "../../ui/public-address.js";
 import { toast } from "../../ui/toast.js";
 import { Summary } from "../reports/summary.js";
 import { SalesTable } from "../sales/table.js";
 import { Balance, History, useHistory } from "./earnings.js";
 import { openPartnerDialog } from "./form.js";
 import { Invitation } from "./invitation.js";
-import { Coupons, SharedLink } from "./links.js";
 import { Postbacks } from "./postbacks.js";
+import { Sharing } from "./sharing.js";
 import { describeTerms, partnerPath, termsOf } from "./terms.js";
 
 const tabs = { "": "Overview", sales: "Sales", statements: "Statements", postbacks: "Postbacks" };
-const maxLinks = 5;
 
-function describeSelection({ tags, links, params, url, coupons }) {
-  const pairs = Object.entries(params).map(([name, value]) => `${name}=${value}`);
-  const conditions = [
-    links.length > 0 && `on ${links.join(", ")}`,
-    tags.length > 0 && `on links tagged ${tags.join(" or ")}`,
-    pairs.length > 0 && `with ${pairs.join(" and ")}`,
-  ];
-  if (conditions.some(Boolean)) return `Clicks ${conditions.filter(Boolean).join(", ")} count for this partner.`;
-  return url && !coupons ? "This partner gets every click that belongs to no other partner." : "No links are assigned to this partner.";
-}
-
-// loadLinks returns the first links of a partner. The API filters by one tag at a time.
-async function loadLinks({ tags, links: slugs }, signal) {
-  const queries = tags.length > 0 ? tags.slice(0, maxLinks).map((tag) => ({ tag })) : slugs.length > 0 ? [{}] : [];
-  const pages = await Promise.all(queries.map((query) => get("/v1/links", { ...query, slug: slugs, sort: "newest", limit: maxLinks }, { signal })));
-  return [...new Map(pages.flatMap((page) => page.links).map((link) => [linkHref(link), link])).values()].slice(0, maxLinks);
-}
-
-function Sharing({ partner: { settings, revision }, user }) {
-  const links = useLoad((signal) => loadLinks(settings, signal), [revision]);
-  const actions = settings.tags.length > 0 && html`<a href=${href("links", { tag: settings.tags[0] })}>View in Links</a>`;
-  return html`
-    <${Card} title="Links and coupons" description=${describeSelection(settings)} actions=${actions}>
-      <${Loaded} result=${links}>${(list) => list.length > 0 && html`
-        <ul class="shared" aria-label="Links">${list.map((link) => html`<${SharedLink} link=${link} user=${user} href=${linkHref(link)} />`)}</ul>
-        ${!user.public_url && html`<${PublicAddressNotice} />`}`}
-      <//>
-      <${Coupons} codes=${(settings.coupons ?? []).slice(0, maxLinks)} />
-    <//>`;
-}
-
-function Overview({ partner, params, user }) {
+function Overview({ partner, params, user, onChange }) {
   const period = readPeriod(params, "month");
   return html`
     <${Summary} title="Performance" period=${period} query=${{ filter: `partner:${partner.name}` }} measures=${["clicks", "sales", "revenue", "commission"]}
       actions=${html`<${PeriodPicker} period=${period} />`} />
-    <div class="grid"><${Sharing} partner=${partner} user=${user} /><${Invitation} name=${partner.name} /></div>`;
+    <div class="grid"><${Sharing} partner=${partner} user=${user} onChange=${onChange} /><${Invitation} name=${partner.name} /></div>`;
 }
 
 function Statements({ name }) {
@@ -95,7 +62,7 @@ export default function Partner({ params, user }) {
     <${Page} title=${name || "Partner"} description=${description} actions=${actions} back=${{ href: href("partners"), label: "Partners" }}>
       <${Loaded} result=${list}>${() => !partner ? html`<${Card}><${Empty} title="Partner not found.">It may have been deleted.<//><//>` : html`
         <${Tabs} label="Partner" tabs=${Object.entries(tabs).map(([key, label]) => ({ label, href: hrefWith({ tab: key }), current: key === tab }))} />
-        ${tab === "" && html`<${Overview} partner=${partner} params=${params} user=${user} />`}
+        ${tab === "" && html`<${Overview} partner=${partner} params=${params} user=${user} onChange=${list.reload} />`}
         ${tab === "sales" && html`<${Card} flush><${SalesTable} query=${{ partner: name }} hide=${["Partner"]} user=${user} /><//>`}
         ${tab === "statements" && html`<${Statements} name=${name} />`}
         ${tab === "postbacks" && html`<${Postbacks} partner=${partner} onChange=${list.reload} />`}`}

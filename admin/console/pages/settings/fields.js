@@ -70,6 +70,8 @@ export const clusterFields = {
     hint: "Your team can then sign in from anywhere, over HTTPS. If you turn this off, the console is only on the server's admin port.",
   },
   public_partner_page: { label: "Publish the partner page at /_/partner/", kind: flag, initial: false },
+  program_name: { label: "Program name", kind: text, maxlength: 100, placeholder: "Friends of Example Shop" },
+  program_payment_terms: { label: "When you pay", kind: text, maxlength: 500, placeholder: "We pay by PayPal on the 5th of each month." },
   partner_page_host: {
     label: "Partner page", kind: text, placeholder: "partners.example.com",
     hint: "Use a separate host name, because links don't work on it. It needs HTTPS, from an automatic certificate or a proxy.",

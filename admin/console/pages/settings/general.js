@@ -14,6 +14,10 @@ export function GeneralSettings() {
       <${Setting} path="public_console" />
       <${Setting} path="public_partner_page" />
     <//>
+    <${SettingsCard} title="Partner program" description="Partners see the name at the top of their page, and the sentence with their balance.">
+      <${Setting} path="program_name" />
+      <${Setting} path="program_payment_terms" />
+    <//>
     <${SettingsCard} title="Partner page" description="Invited partners see their own links and earnings there, and nothing else. It can have a host name of its own.">
       <${Setting} path="partner_page_host" hideLabel />
     <//>

@@ -1,0 +1,64 @@
+package partnerfile
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"turnout/admin/api"
+	"turnout/internal/advice"
+	"turnout/raftstore"
+	"turnout/raftstore/link"
+)
+
+// webAddress matches a canonical target, and captures its origin and its query.
+var webAddress = regexp.MustCompile(`^(https?://[^/?#{]+)[^?#]*\?([^#]*)`)
+
+// shopSlug returns the slug of the shop link that goes with a partner's link.
+func shopSlug(slug string) string { return strings.TrimSuffix(slug, "/") + "/*" }
+
+// ShopLink returns the prefix link below slug that leads to any page of target's host. The partner page
+// builds product links on it. Of target's parameters, it keeps those for tracking. ShopLink returns nil
+// unless target is a web site with a click ID in its query, other than a payment link.
+func ShopLink(slug, target string) *link.Link {
+	parts := webAddress.FindStringSubmatch(target)
+	if parts == nil {
+		return nil
+	}
+	origin, query := parts[1], parts[2]
+	if origin == "https://buy.stripe.com" || !strings.Contains(query, "{click_id}") {
+		return nil
+	}
+	tracking := slices.DeleteFunc(strings.Split(query, "&"), func(pair string) bool {
+		return !strings.HasPrefix(pair, "utm_") && !strings.Contains(pair, "{click_id}")
+	})
+	l := link.New()
+	l.Slug, l.Match, l.Query = shopSlug(slug), link.Prefix, link.QueryAppend
+	l.Target = origin + "/{+path}?" + strings.Join(tracking, "&")
+	return l
+}
+
+// newShopLink returns the shop link to create for v. It returns nil if v gets none, or has it already.
+func (p *Plan) newShopLink(v *api.ImportedPartner) (*link.Link, error) {
+	l := ShopLink(v.Slug, v.Target)
+	if l == nil || !p.options.ProductLinks {
+		return nil, nil
+	}
+	l.Tags = []string{v.Name}
+	if err := l.Canonicalize(); err != nil {
+		return nil, err
+	}
+	if err := l.Validate(&p.settings); err != nil {
+		return nil, err
+	}
+	switch old, err := p.store.Get(l.Key()); {
+	case errors.Is(err, raftstore.ErrNotFound):
+		return l, nil
+	case err != nil:
+		return nil, err
+	case !slices.Contains(old.Tags, v.Name):
+		return nil, advice.Newf("the link /%s, which product links need, already exists with another tag; choose another name, or add a column for the slug", api.Clip(l.Slug)).WithCode(advice.NameTaken)
+	}
+	return nil, nil
+}
