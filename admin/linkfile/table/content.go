@@ -121,6 +121,7 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 		}
 		return best
 	}
+	h.addOriginalAsSlug(mapping)
 	// "URL" and "Link" can be either end of a redirect.
 	for i, c := range h.columns {
 		switch name := sheet.Fold(h.names[i]); {
@@ -154,9 +155,31 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 	}
 }
 
+// addOriginalAsSlug handles a table with "Original URL" and "Redirect to" but no slug. Its original URL is
+// the old address, whereas that of a link shortener is the target.
+func (h *header) addOriginalAsSlug(mapping map[string]string) {
+	original := h.indexOf("target")
+	if original < 0 || sheet.Fold(h.names[original]) != "originalurl" || h.has("slug") || mapping["slug"] != "" || mapping["target"] != "" {
+		return
+	}
+	for i, name := range h.names {
+		if h.columns[i] == nil && !h.skips(name) && redirectToNames.Has(sheet.Fold(name)) {
+			h.columns[original], h.columns[i] = columnNamed("slug"), columnNamed("target")
+			return
+		}
+	}
+}
+
+var redirectToNames = sheet.NewWords("redirect to, redirects to")
+
 // addVagueStatus finds the status among the columns with vagueStatusNames, if it has no column yet.
+// Such a column also replaces a "Redirect type" whose values aren't statuses.
 func (h *header) addVagueStatus(samples []sample) {
-	h.useOnly("status", slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) }))
+	found := slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) })
+	if i := h.indexOf("status"); i >= 0 && len(found) == 1 && sheet.Fold(h.names[i]) == "redirecttype" && !samples[i].hasStatuses() {
+		h.columns[i] = nil
+	}
+	h.useOnly("status", found)
 }
 
 func isVagueStatusName(name string) bool { return vagueStatusNames.Has(sheet.Fold(name)) }

@@ -126,6 +126,10 @@ func (r *tableDecoder) matchColumns(names []string) (h *header, unknown []string
 	if !h.has("slug") || !h.has("target") && (!r.keepsMissing() || r.unnamed && len(r.o.Columns) == 0) {
 		return h, nil, r.missingColumns(h)
 	}
+	// Only regex links have a priority, so without a column for the match, it is another system's.
+	if i := h.indexOf("priority"); i >= 0 && r.samples != nil && !h.has("match") && r.o.Columns["priority"] == "" {
+		h.columns[i], h.skipped = nil, append(h.skipped, "priority")
+	}
 	unknown, err = h.unknown()
 	return h, unknown, err
 }

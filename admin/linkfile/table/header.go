@@ -44,7 +44,7 @@ var lastResortNames = map[string]sheet.Words{
 
 // vagueStatusNames lists the names of columns that hold the status only if their values are statuses.
 var vagueStatusNames = sheet.NewWords(`type, kind, action, http, http status code, redirect, redirect code, redirect status, redirect status code,
-	redirection type, response, response code, typ, tipo`)
+	redirect style, redirection type, response, response code, typ, tipo`)
 
 // suggestedFields maps column names to the link fields that they might correspond to. The match is
 // uncertain: a campaign, for example, can be a tag or a UTM parameter. These columns are therefore

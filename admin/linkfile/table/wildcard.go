@@ -16,6 +16,12 @@ var capture = regexp.MustCompile(`\$(?:\d\b|\{\d\})`)
 // namedSegment matches a segment of a slug such as posts/{id}.
 var namedSegment = regexp.MustCompile(`/(\{\w+\})(?:/|$)`)
 
+// namedWildcard matches the end of a slug such as posts/*rest.
+var namedWildcard = regexp.MustCompile(`/\*([\w-]+)$`)
+
+// namedGroup matches a named group of a regular expression.
+var namedGroup = regexp.MustCompile(`\(\?P?<\w+>[^)]*\)`)
+
 // convertWildcard replaces $1 or a final * in the target of a prefix link with the macro for the rest
 // of the path. It fails if the slug is a pattern that can't be converted.
 func (r *tableDecoder) convertWildcard(l *link.Link, line int) error {
@@ -25,6 +31,12 @@ func (r *tableDecoder) convertWildcard(l *link.Link, line int) error {
 	const remedy = "%s is another system's placeholder; write a prefix such as blog/* with {+path} in the target, or add a column match with regex and write {1}"
 	if name := namedSegment.FindStringSubmatch(l.Slug); name != nil {
 		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip(name[1]))}
+	}
+	if name := namedWildcard.FindStringSubmatch(l.Slug); name != nil && strings.Contains(l.Target, "{"+name[1]+"}") {
+		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip("*"+name[1]))}
+	}
+	if group := namedGroup.FindString(l.Slug); group != "" {
+		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip(group))}
 	}
 	refs := capture.FindAllString(l.Target, -1)
 	isPrefix := strings.IndexAny(l.Slug, "*(") == len(l.Slug)-1 && strings.HasSuffix(l.Slug, "*") && !strings.HasSuffix(l.Slug, ".*")

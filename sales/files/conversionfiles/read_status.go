@@ -38,17 +38,21 @@ type rejectionColumn struct {
 }
 
 // Check finds the column of statuses, and the other columns that can contradict it. It must be called
-// once the other fields have their columns, and before [Statuses.Layout] and [Statuses.Of].
-func (st *Statuses) Check() {
+// once the other fields have their columns, and before [Statuses.Layout] and [Statuses.Of]. It
+// ignores the columns in counts.
+func (st *Statuses) Check(counts ...*moneytable.Column) {
 	t := st.table
-	if found := slices.DeleteFunc(t.Undecided(), func(c *moneytable.Column) bool { return !st.looksLikeStatuses(c) }); t.Field(postback.Status) == nil && len(found) > 0 {
+	candidates := func() []*moneytable.Column {
+		return slices.DeleteFunc(t.Undecided(), func(c *moneytable.Column) bool { return slices.Contains(counts, c) })
+	}
+	if found := slices.DeleteFunc(candidates(), func(c *moneytable.Column) bool { return !st.looksLikeStatuses(c) }); t.Field(postback.Status) == nil && len(found) > 0 {
 		hasWords := func(c *moneytable.Column) bool { return !c.HasNumbers() && !isFlag(c) }
 		t.DoubtSkipped(likeliest(found, st.hasKnownStatuses, hasWords), "statuses", postback.Status, true)
 	}
 	if st.column = t.Field(postback.Status); st.column != nil && st.column.Explicit {
 		return
 	}
-	for _, c := range t.Undecided() {
+	for _, c := range candidates() {
 		switch marks := slices.DeleteFunc(slices.Clone(c.Values), func(value string) bool { return !st.marksRejection(c, value) }); {
 		case len(marks) > 0:
 			st.rejections = append(st.rejections, rejectionColumn{c, marks})

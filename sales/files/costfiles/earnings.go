@@ -94,7 +94,8 @@ func (e *earningsReader) checkColumns() error {
 		t.DoubtMissing(advice.Newf("there is no column with a link, tag or tracking ID").
 			InText("; if all rows belong to one link or tag, set assign='*=SLUG' or assign='*=tag:TAG'").Offer(advice.Ask("assign")), trackingField)
 	}
-	e.statuses.Check()
+	// A row can sum up several sales, so a number of returns doesn't take back the row.
+	e.statuses.Check(slices.DeleteFunc(t.Undecided(), func(c *moneytable.Column) bool { return !c.HasNumbers() || !returnCountNames.Has(sheet.Fold(c.Title)) })...)
 	return t.Check(e.statuses.Layout(e.tableLayout()))
 }
 

@@ -71,6 +71,9 @@ Books,Sample,B0TEST0003,Amazon.com,idle-20,2026-12-16 11:00:00,0.00,1,0,0.00,0.0
 		"unassigned IDs":     {amazon, nil, []string{`refused: line 2: these tracking IDs belong to no link or tag: "Blog-20", "news-20"; assign…`}},
 		"an unknown target":  {amazon, map[string]string{"*": "tag:tois"}, []string{`refused: line 2: earnings can't be assigned to "tag:tois": no link has the tag "tois"`}},
 		"IDs that are names": {"Date,Sub ID,Commission\n2026-12-03,go/deal,1\n2026-12-03,toys,2\n", nil, []string{"3 7 1 USD", "3 toys 2 USD"}},
+		"one returned item":  {"Date,Tag,Earnings,Items Returned\n2026-12-03,toys,4,0\n2026-12-04,toys,2,1\n", nil, []string{"3 toys 4 USD", "4 toys 2 USD"}},
+		"returned items":     {"Date,Tag,Earnings,Returned items\n2026-12-03,toys,4,3\n", nil, []string{"3 toys 4 USD"}},
+		"a returned sale":    {"Date,Tag,Earnings,Returned\n2026-12-03,toys,4,yes\n", nil, []string{"2: the row would count as revenue…"}},
 		"links and tags": {
 			"Date,Link,Tag,Earnings,Currency\n2026-12-03,https://go.example.com/deal,toys,1,EUR\n2026-12-03,,toys,2,EUR\n2026-12-03,,toys,4,GBP\n2026-12-04,gone,,8,EUR\nTotal,,,15,\n",
 			nil, []string{"3 8 1 EUR", "3 toys 2 EUR", "3 toys 4 GBP", `5: link "gone" not found`},

@@ -32,6 +32,9 @@ var dayNames = sheet.NewWords(days)
 
 var earningDayNames = sheet.NewWords(earningDays)
 
+// returnCountNames holds the names for the number of returns in a report of earnings.
+var returnCountNames = sheet.NewWords("items returned, returned items, units returned, returned units")
+
 // periodStems occur in the names of columns whose dates are the starts of longer periods.
 var periodStems = moneytable.NewStems(`week, weekly, month, quarter, year, woche, monat, semaine, mois, semana, mes, settimana, mese, maand, minggu, bulan,
 	неделя, месяц`)
