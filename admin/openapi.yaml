@@ -2920,6 +2920,121 @@ paths:
         '200': {$ref: '#/components/responses/Statement'}
         default: {$ref: '#/components/responses/Problem'}
 
+  /v1/payouts:
+    get:
+      tags: [clicks]
+      operationId: listPayouts
+      summary: List the payouts, newest first
+      description: Scope `manage`.
+      parameters:
+        - {$ref: '#/components/parameters/min_index'}
+        - {$ref: '#/components/parameters/consistent'}
+      responses:
+        '200':
+          description: The payouts, without their items
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [payouts]
+                properties:
+                  payouts: {type: array, items: {$ref: '#/components/schemas/Payout'}}
+        default: {$ref: '#/components/responses/Problem'}
+    post:
+      tags: [clicks]
+      operationId: createPayout
+      summary: Export what is payable through PayPal or Wise
+      description: |
+        Scope `manage`. Reserves the payable lines of all months, for the partners whose payout details name the service.
+        Until the payout is marked as paid or canceled, these partners are left out of other payouts, and their
+        statements can't be marked as paid. With `dry_run`, or if there is nothing to pay, no payout is created, and
+        the response is a 200 without an `id`.
+      parameters:
+        - {name: dry_run, in: query, description: Only show the amounts, schema: {type: boolean}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {service: paypal, minimum: {USD: '25'}}
+            schema:
+              type: object
+              additionalProperties: false
+              required: [service]
+              properties:
+                service: {type: string, enum: [paypal, wise]}
+                minimum: {$ref: '#/components/schemas/Amounts'}
+      responses:
+        '200': {$ref: '#/components/responses/Payout'}
+        '201': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/payouts/{id}:
+    get:
+      tags: [clicks]
+      operationId: getPayout
+      summary: Show a payout
+      description: Scope `manage`.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+        - {$ref: '#/components/parameters/min_index'}
+        - {$ref: '#/components/parameters/consistent'}
+      responses:
+        '200': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/payouts/{id}/file:
+    get:
+      tags: [clicks]
+      operationId: getPayoutFile
+      summary: Download the file for one currency of a payout
+      description: |
+        Scope `manage`. The response is 409 `statement-state` if the payout isn't pending, or if the payout details of
+        a partner in the file have changed since it was created.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+        - {name: currency, in: query, required: true, description: One of those in `total`, schema: {type: string}}
+        - {name: decimal_comma, in: query, description: 'For PayPal accounts that expect amounts like `12,50`', schema: {type: boolean}}
+      responses:
+        '200':
+          description: The file to upload to the service
+          content:
+            text/csv:
+              schema: {type: string}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/payouts/{id}/pay:
+    post:
+      tags: [clicks]
+      operationId: payPayout
+      summary: Mark a payout as paid
+      description: |
+        Scope `manage`. Freezes the statements that have the payout's lines. Their other lines move to the partner's next
+        open statement. Repeating the call changes nothing. The response is 409 `statement-state` if the payout was canceled.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {reference: batch 4711}
+            schema: {type: object, additionalProperties: false, properties: {reference: {type: string, maxLength: 200}}}
+      responses:
+        '200': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/payouts/{id}/cancel:
+    post:
+      tags: [clicks]
+      operationId: cancelPayout
+      summary: Cancel a payout whose files weren't sent
+      description: Scope `manage`. Repeating the call changes nothing. The response is 409 `statement-state` if the payout is paid.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        '200': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
   /v1/stores:
     get:
       tags: [clicks]
@@ -3505,6 +3620,11 @@ components:
       headers: {Turnout-Index: {$ref: '#/components/headers/Turnout-Index'}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/Mapping'}}
+    Payout:
+      description: The payout
+      content:
+        application/json:
+          schema: {$ref: '#/components/schemas/Payout'}
     StatementList:
       description: The statements of the month, by partner
       headers: {Turnout-Index: {$ref: '#/components/headers/Turnout-Index'}}
@@ -4201,6 +4321,68 @@ components:
         payable: {$ref: '#/components/schemas/Amounts'}
         paid: {$ref: '#/components/schemas/Amounts', description: Always empty}
         months: {type: array, items: {type: string}, description: 'Those months, oldest first'}
+    StatementRestore:
+      type: object
+      description: Present if amounts may have been paid after the backup from which the cluster was restored
+      additionalProperties: false
+      required: [restored_at]
+      properties:
+        backup_time: {type: string, format: date-time, description: Absent if unknown}
+        backup_time_estimated: {type: boolean, description: The backup may be more recent}
+        restored_at: {type: string, format: date-time}
+    Payee:
+      type: object
+      description: Where a partner's money goes. Only the scope `manage` sees it
+      additionalProperties: false
+      required: [name, method, account, changed]
+      properties:
+        name: {type: string, description: 'The display name, or else the partner''s name'}
+        method: {type: string, description: Empty without payout details}
+        account: {type: string}
+        holder: {type: string}
+        business: {type: boolean}
+        set_at: {type: string, format: date-time, description: When the payout details were last set}
+        changed: {type: boolean, description: 'The details were set after the last payment, or replaced before the first'}
+    Payout:
+      type: object
+      additionalProperties: false
+      required: [service, partners, total]
+      properties:
+        id: {type: string}
+        service: {type: string, enum: [paypal, wise]}
+        status: {type: string, enum: [pending, paid, canceled]}
+        created_by: {type: string}
+        created_at: {type: string, format: date-time}
+        closed_by: {type: string}
+        closed_at: {type: string, format: date-time}
+        reference: {type: string}
+        partners: {type: integer}
+        total: {$ref: '#/components/schemas/Amounts'}
+        restore: {$ref: '#/components/schemas/StatementRestore'}
+        items:
+          type: array
+          items:
+            type: object
+            additionalProperties: false
+            required: [partner, payee, amount]
+            properties:
+              partner: {type: string}
+              payee: {description: null if the exported details have since been changed or deleted, oneOf: [{$ref: '#/components/schemas/Payee'}, {type: 'null'}]}
+              amount: {$ref: '#/components/schemas/Amounts'}
+        left_out:
+          type: array
+          description: Amounts that stay owed. Only `POST /v1/payouts` lists them
+          items:
+            type: object
+            additionalProperties: false
+            required: [partner, name, amount, currency, reason, detail]
+            properties:
+              partner: {type: string}
+              name: {type: string}
+              amount: {type: string}
+              currency: {type: string}
+              reason: {type: string, enum: [held, pending_payout, deleted, no_details, other_method, unsafe_address, negative, currency, below_minimum, decimals, above_maximum, too_many_lines, full]}
+              detail: {type: string, description: The reason in words}
     Payment:
       type: object
       additionalProperties: false
@@ -4210,6 +4392,8 @@ components:
         by: {type: string, description: Who marked the statement as paid; empty for a partner's token}
         at: {type: string, format: date-time}
         reference: {type: string}
+        payout: {type: string, description: 'The ID of the payout, if it was part of one. `amount` is negative if it was deducted from other months'}
+        exported_at: {type: string, format: date-time, description: When that payout was created}
         reopened_by: {type: string}
         reopened_at: {type: string, format: date-time}
     Statement:
@@ -4225,15 +4409,9 @@ components:
         reopened: {type: array, items: {$ref: '#/components/schemas/Payment'}, description: 'The last 100 payments that were taken back, oldest first'}
         unpaid_months: {type: array, items: {type: string}, description: Earlier months that have lines and are not paid. They are not part of `total`}
         owed: {$ref: '#/components/schemas/Owed'}
-        restore:
-          type: object
-          description: Present if the statement may have been paid after the backup from which the cluster was restored
-          additionalProperties: false
-          required: [restored_at]
-          properties:
-            backup_time: {type: string, format: date-time, description: Absent if unknown}
-            backup_time_estimated: {type: boolean, description: The backup may be more recent}
-            restored_at: {type: string, format: date-time}
+        restore: {$ref: '#/components/schemas/StatementRestore'}
+        pending_payout: {type: string, description: 'The ID of a pending payout that includes the partner, if the statement is open'}
+        payee: {$ref: '#/components/schemas/Payee'}
         time_zone: {type: string, description: 'The time zone in which months begin; absent in lists'}
         next_cursor: {type: [string, 'null'], description: 'null on the last page; absent in lists'}
         lines:
@@ -4351,7 +4529,7 @@ components:
         by: {type: string, description: Name or ID of the token; `admin on a` for an admin token of node a; the person's name and account after single sign-on}
         address: {type: string, description: Where the call came from; only shown to `admin`}
         how: {type: string, enum: [call, import, console, bulk]}
-        what: {type: string, enum: [link, links, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, backup], description: '`sale` is a conversion that was added or corrected by hand, `payment` without `after` a reopening, and `backup` a download'}
+        what: {type: string, enum: [link, links, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, payout, backup], description: '`sale` is a conversion that was added or corrected by hand, `payment` without `after` a reopening, and `backup` a download'}
         name: {type: string, description: 'Name of the domain, token, partner, store, mapping or backup; the source of costs or earnings; the order of a credit, review or sale; or the partner of a payment'}
         count: {type: integer, minimum: 0, description: How many things changed}
         created: {type: integer, minimum: 0, description: 'Links, costs, earnings or conversions'}

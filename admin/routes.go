@@ -121,6 +121,12 @@ var routes = []route{
 	{method: "GET", pattern: "/v1/statements/{partner}/months", scopes: canReadReports, partnerScopes: canReadReports, read: true, handle: (*Server).listStatementMonths},
 	{method: "POST", pattern: "/v1/statements/{partner}/pay", scopes: canManage, leader: true, linearize: true, body: bufferedBody, handle: (*Server).payStatement},
 	{method: "POST", pattern: "/v1/statements/{partner}/reopen", scopes: canManage, leader: true, linearize: true, body: bufferedBody, handle: (*Server).reopenStatement},
+	{method: "GET", pattern: "/v1/payouts", scopes: canManage, read: true, handle: (*Server).listPayouts},
+	{method: "POST", pattern: "/v1/payouts", scopes: canManage, leader: true, linearize: true, body: bufferedBody, params: []string{"dry_run"}, handle: (*Server).createPayout},
+	{method: "GET", pattern: "/v1/payouts/{id}", scopes: canManage, read: true, handle: (*Server).getPayout},
+	{method: "GET", pattern: "/v1/payouts/{id}/file", scopes: canManage, linearize: true, params: []string{"currency", "decimal_comma"}, handle: (*Server).getPayoutFile},
+	{method: "POST", pattern: "/v1/payouts/{id}/pay", scopes: canManage, leader: true, body: bufferedBody, handle: (*Server).payPayout},
+	{method: "POST", pattern: "/v1/payouts/{id}/cancel", scopes: canManage, leader: true, handle: (*Server).cancelPayout},
 
 	{method: "GET", pattern: "/v1/stores", scopes: canManage, handle: (*Server).listStores},
 	{method: "GET", pattern: "/v1/stores/{name}", scopes: canManage, read: true, handle: (*Server).getStore},

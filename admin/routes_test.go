@@ -133,6 +133,12 @@ var routeCases = []struct {
 	{call: call{method: "POST", path: "/v1/statements/acme/pay", body: `{"month":"2026-11","payable":{"USD":"1.25"}}`}, status: 200, scope: "clicks:read", badBody: `{"month":"2026-11"}`, badProblem: "invalid"},
 	{call: call{method: "POST", path: "/v1/statements/acme/reopen", body: `{"month":"2026-11"}`}, status: 200, scope: "clicks:read", badBody: `{"month":"November"}`, badProblem: "invalid"},
 	{call: call{method: "PATCH", path: "/v1/conversions/" + knownID + "?txid=1", body: `{"payout":"5"}`}, status: 200, scope: "clicks:read", badBody: `{"status":1}`, badProblem: "invalid"},
+	{call: call{method: "GET", path: "/v1/payouts"}, status: 200, scope: "clicks:read"},
+	{call: call{method: "POST", path: "/v1/payouts", body: `{"service":"wise"}`}, status: 200, scope: "clicks:read", badBody: `{"service":"cash"}`, badProblem: "invalid"},
+	{call: call{method: "GET", path: "/v1/payouts/P1"}, status: 200, scope: "clicks:read"},
+	{call: call{method: "GET", path: "/v1/payouts/P1/file?currency=USD"}, status: 409, scope: "clicks:read"}, // the fake's payout is paid
+	{call: call{method: "POST", path: "/v1/payouts/P1/pay", body: `{}`}, status: 200, scope: "clicks:read", badBody: `{"reference":"\n"}`, badProblem: "invalid"},
+	{call: call{method: "POST", path: "/v1/payouts/P1/cancel"}, status: 200, scope: "clicks:read"},
 	{call: call{method: "GET", path: "/v1/networks"}, status: 200, scope: "clicks:read"},
 	{call: call{method: "GET", path: "/v1/postbacks"}, status: 200, scope: "links:write"},
 	{call: call{method: "POST", path: "/v1/postbacks/a.1/retry"}, status: 200, scope: "clicks:read"},

@@ -33,6 +33,12 @@ type Statements interface {
 	StatementLines(q statements.Query) (statements.Page, error)
 	PayStatements(ctx context.Context, c statements.Pay) (index uint64, err error)
 	ReopenStatement(ctx context.Context, c statements.Reopen) (index uint64, err error)
+
+	Balances(now time.Time) ([]statements.Balance, error)
+	Payouts() ([]statements.Payout, error)
+	Payout(id string) (statements.Payout, *statements.Restore, error)
+	CreatePayout(ctx context.Context, c statements.CreatePayout) (index uint64, err error)
+	ClosePayout(ctx context.Context, c statements.ClosePayout) (index uint64, err error)
 }
 
 // The default and maximum number of lines in a page of a statement.
@@ -74,7 +80,7 @@ func (w *response) table(name, format string, write func(io.Writer) error) error
 
 // statementList returns the statements of a month, including those of the partners that have a
 // commission but no lines.
-func (s *Server) statementList(m statements.Month) (api.StatementList, error) {
+func (s *Server) statementList(r *request, m statements.Month) (api.StatementList, error) {
 	var earning []string
 	for name, e := range s.opts.Partners.Partners() {
 		if e.Value.Terms() != nil {
@@ -86,6 +92,9 @@ func (s *Server) statementList(m statements.Month) (api.StatementList, error) {
 		return api.StatementList{}, err
 	}
 	v := reporting.DescribeStatements(m, list)
+	for i := range list {
+		v.Statements[i].Payee = s.payeeFor(r.caller, &list[i])
+	}
 	_, v.TimeZone, err = s.opts.Statements.MonthAt(s.opts.Now())
 	return v, err
 }
@@ -95,7 +104,7 @@ func (s *Server) listStatements(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	list, err := s.statementList(m)
+	list, err := s.statementList(r, m)
 	switch {
 	case err != nil:
 		return err
@@ -206,6 +215,7 @@ func (s *Server) respondWithStatement(w *response, r *request, q statements.Quer
 	}
 	hideOthersClicks(r.caller, page.Lines)
 	v := api.Statement{StatementSummary: reporting.DescribeStatement(&st, !r.caller.binding.Empty()), Lines: reporting.DescribeLines(&page, q.Now)}
+	v.Payee = s.payeeFor(r.caller, &st)
 	if page.Next != "" {
 		v.NextCursor = &page.Next
 	}
@@ -230,19 +240,27 @@ func parseMonthField(text string) (statements.Month, error) {
 	return m, nil
 }
 
-func parsePayable(amounts map[string]string) (statements.Money, error) {
-	payable := statements.Money{}
+// parseMoney parses the amounts by currency in a field of a request.
+func parseMoney(field string, amounts map[string]string) (statements.Money, error) {
+	m := statements.Money{}
 	for _, name := range slices.Sorted(maps.Keys(amounts)) {
 		currency, err := iso4217.Parse(name)
 		if err != nil {
-			return nil, api.NewProblem(api.KindInvalid, "payable: %v", err).At("payable", name)
+			return nil, api.NewProblem(api.KindInvalid, "%s: %v", field, err).At(field, name)
 		}
 		amount, ok := money.ParseDecimal(amounts[name])
-		if payable[currency] = payable[currency].Add(amount); !ok {
-			return nil, api.NewProblem(api.KindInvalid, "payable: %q is not an amount such as 12.50", api.Clip(amounts[name])).At("payable", amounts[name])
+		if m[currency] = m[currency].Add(amount); !ok {
+			return nil, api.NewProblem(api.KindInvalid, "%s: %q is not an amount such as 12.50", field, api.Clip(amounts[name])).At(field, amounts[name])
 		}
 	}
-	return payable, nil
+	return m, nil
+}
+
+func checkReference(text string) error {
+	if len(text) > statements.MaxReference || strings.ContainsFunc(text, unicode.IsControl) {
+		return api.NewProblem(api.KindInvalid, "reference: want at most %d bytes, without control characters", statements.MaxReference).At("reference", text)
+	}
+	return nil
 }
 
 // pay marks the statements in the request as paid, and returns their month.
@@ -251,8 +269,8 @@ func (s *Server) pay(w *response, r *request, in api.PayRequest[map[string]strin
 	if c.Month, err = parseMonthField(in.Month); err != nil {
 		return m, err
 	}
-	if len(c.Reference) > statements.MaxReference || strings.ContainsFunc(c.Reference, unicode.IsControl) {
-		return m, api.NewProblem(api.KindInvalid, "reference: want at most %d bytes, without control characters", statements.MaxReference).At("reference", c.Reference)
+	if err := checkReference(c.Reference); err != nil {
+		return m, err
 	}
 	if len(in.Payable) == 0 {
 		return m, api.NewProblem(api.KindInvalid, `payable: is missing or empty; want the amounts of each partner to pay, as in {"mia":{"USD":"12.50"}}`).At("payable", "")
@@ -261,7 +279,7 @@ func (s *Server) pay(w *response, r *request, in api.PayRequest[map[string]strin
 		if in.Payable[partner] == nil {
 			return m, api.NewProblem(api.KindInvalid, `payable: is missing for %q; want the amounts that the statement shows, as in {"USD":"12.50"}`, api.Clip(partner)).At("payable", "")
 		}
-		if c.Payable[partner], err = parsePayable(in.Payable[partner]); err != nil {
+		if c.Payable[partner], err = parseMoney("payable", in.Payable[partner]); err != nil {
 			return m, err
 		}
 		if err := s.checkPayee(partner); err != nil {
@@ -285,7 +303,7 @@ func (s *Server) payStatements(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	list, err := s.statementList(m)
+	list, err := s.statementList(r, m)
 	if err != nil {
 		return err
 	}

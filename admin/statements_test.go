@@ -70,6 +70,30 @@ func (fakeStatements) ReopenStatement(context.Context, statements.Reopen) (uint6
 	return 1, nil
 }
 
+func (fakeStatements) Balances(time.Time) ([]statements.Balance, error) {
+	return []statements.Balance{{Partner: "acme", Payable: statements.Money{"USD": money.Amount("2.50").Decimal()}}}, nil
+}
+
+func (f fakeStatements) Payouts() ([]statements.Payout, error) {
+	p, _, err := f.Payout("P1")
+	return []statements.Payout{p}, err
+}
+
+func (fakeStatements) Payout(id string) (statements.Payout, *statements.Restore, error) {
+	return statements.Payout{
+		PayoutHeader: statements.PayoutHeader{ID: id, Service: "wise", Status: statements.PayoutPaid, CreatedBy: "anna", CreatedAt: testTime},
+		Items:        []statements.PayoutItem{{Partner: "acme", Amount: map[string]string{"USD": "2.50"}}},
+	}, nil, nil
+}
+
+func (fakeStatements) CreatePayout(context.Context, statements.CreatePayout) (uint64, error) {
+	return 1, nil
+}
+
+func (fakeStatements) ClosePayout(context.Context, statements.ClosePayout) (uint64, error) {
+	return 1, nil
+}
+
 func (*fakeLedger) ReviewConversion(context.Context, conversions.Review) (uint64, error) {
 	return 1, nil
 }
@@ -110,10 +134,10 @@ func TestStatementFilesHaveAllLinesAndNoFormulas(t *testing.T) {
 deleted,2026-11,2026-11-02T03:04:05Z,sale,'=1+1,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10
 deleted,2026-11,2026-11-02T03:04:05Z,renewal,2,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10
 `,
-		"/v1/statements?month=2026-11&format=csv": `partner,month,status,currency,sales,revenue,commission,held,in_review,payable,paid,paid_at,paid_by,reference,unpaid_months,owed_held,owed_in_review,owed_payable,owed_months,time_zone,restored_at
-acme,2026-11,open,EUR,2,,,,,,,,,,2026-10,7.00,,,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z
-acme,2026-11,open,JPY,,1800,,,,,,,,,2026-10,,,,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z
-acme,2026-11,open,USD,,,2.50,,,2.50,,,,,2026-10,,,2.50,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z
+		"/v1/statements?month=2026-11&format=csv": `partner,month,status,currency,sales,revenue,commission,held,in_review,payable,paid,paid_at,paid_by,reference,unpaid_months,owed_held,owed_in_review,owed_payable,owed_months,time_zone,restored_at,payee,payout_method,payout_account,account_holder,payout_changed_at,pending_payout
+acme,2026-11,open,EUR,2,,,,,,,,,,2026-10,7.00,,,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z,acme,,,,,
+acme,2026-11,open,JPY,,1800,,,,,,,,,2026-10,,,,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z,acme,,,,,
+acme,2026-11,open,USD,,,2.50,,,2.50,,,,,2026-10,,,2.50,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z,acme,,,,,
 `,
 	} {
 		if diff := cmp.Diff(want, string(a.do(call{method: "GET", path: path}).body)); diff != "" {
@@ -139,6 +163,8 @@ func TestBadStatementRequestsAreRefused(t *testing.T) {
 		{"/v1/statements/acme/pay", `{"month":"2026-11","payable":{"USD":"1,25"}}`, 400, "is not an amount"},
 		{"/v1/statements/acme/pay", `{"month":"2026-11","payable":{"dollars":"1"}}`, 400, "is not a currency"},
 		{"/v1/statements/acme/pay", `{"month":"2026-11","payable":{},"reference":"a\nb"}`, 400, "control characters"},
+		{"/v1/payouts", `{"service":"wise","minimum":{"USD":"-1"}}`, 400, "zero or more"},
+		{"/v1/payouts", `{"service":"wise","minimum":{"USD":"1,5"}}`, 400, "is not an amount"},
 		{"/v1/statements/pay", `{"month":"2026-11","payable":{"acme":{},"nobody":{}}}`, 404, "there is no partner"},
 	} {
 		c := call{method: "GET", path: tt.path}

@@ -31,7 +31,8 @@ var consoleAccess = map[string]string{
 	"manager": `listPartners getPartner putPartner deletePartner listRefusedPostbacks resendPostbacks testPartner importPartners listMappings
 		getMapping putMapping deleteMapping listTokens createToken deleteToken importConversions importCosts importEarnings
 		addConversion correctConversion reviewConversion creditConversion payStatements payStatement reopenStatement listStores
-		getStore listStoreEvents creditOrder retryPostback`,
+		getStore listStoreEvents creditOrder retryPostback
+		listPayouts createPayout getPayout getPayoutFile payPayout cancelPayout`,
 }
 
 // partnerAccess lists the operations that a partner may use on the partner page, apart from those that anyone may.

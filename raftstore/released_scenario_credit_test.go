@@ -66,12 +66,26 @@ func (c *scenario) decide() {
 	}
 }
 
-// laterOperations changes the months of statements, records a download, and completes the carryovers.
+// laterOperations changes the months of statements, pays by payout, records a download, and completes the carryovers.
 func (c *scenario) laterOperations() {
 	check(statements.Of(c.s).UseTimeZone(c.ctx, time.FixedZone("Pacific/Kiritimati", 14*60*60)))
+	c.payout(statements.PayoutCanceled)
+	c.payout(statements.PayoutPaid)
 	check(c.s.RecordDownload(c.ctx, history.Author{Name: "ann", How: history.Console}, "turnout.backup"))
 	h := conversions.History{Carryovers: []conversions.Carryover{{
 		Time: c.now().Add(-day), Link: 5, Sales: 1, Revenue: map[string]money.Decimal{"USD": money.Amount("20.00").Decimal()},
 	}}}
 	must(c.s.propose(c.ctx, must(conversions.DecodeReconcile(new(record.Decode(h.Append(nil)))))))
+}
+
+// payout exports all that is payable in USD, and closes the payout with the given status after another sale.
+func (c *scenario) payout(status string) {
+	s := statements.Of(c.s)
+	p := statements.Payout{PayoutHeader: statements.PayoutHeader{ID: status + c.now().Format(time.RFC3339Nano), Service: "paypal", CreatedBy: "ann"}}
+	for _, b := range must(s.Balances(c.now())) {
+		p.Items = append(p.Items, statements.PayoutItem{Partner: b.Partner, Amount: statements.Money{"USD": b.Payable["USD"]}.Strings(), Lines: b.Lines["USD"]})
+	}
+	must(s.CreatePayout(c.ctx, statements.CreatePayout{Payout: p}))
+	c.postback()
+	must(s.ClosePayout(c.ctx, statements.ClosePayout{ID: p.ID, Status: status, By: "bob", Reference: "batch"}))
 }

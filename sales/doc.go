@@ -51,4 +51,6 @@
 //     [turnout/sales/state/costs]. Reports distribute it over the matching clicks. Earnings without
 //     click IDs take the same path, and reports add them to the revenue of their link or tag.
 //   - Package [turnout/sales/files/partnerfile] creates partners and their links.
+//
+// Package [turnout/sales/files/payoutfile] writes what is payable as files for PayPal and Wise.
 package sales

@@ -48,6 +48,9 @@ type StatementSummary struct {
 	Owed         Owed     `json:"owed"` // to this partner
 	// Restore is set if the statement may have been paid, and the restore of a backup has forgotten that.
 	Restore *statements.Restore `json:"restore,omitempty"`
+	// PendingPayout is the ID of a payout that includes the partner, and isn't marked as paid yet.
+	PendingPayout string `json:"pending_payout,omitempty"`
+	Payee         *Payee `json:"payee,omitempty"`
 }
 
 // A StatementList is the response to GET /v1/statements.

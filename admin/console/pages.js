@@ -30,6 +30,7 @@ export const pages = {
   "partner-import": { parent: "partners", needs: ["manage"], module: "partners/import.js", help: "partners.md#import-many-partners" },
   statements: { title: "Statements", icon: "file", group: "Money", needs: ["manage"], module: "partners/statements.js", help: "partners.md#see-what-you-owe" },
   statement: { parent: "statements", needs: ["manage"], module: "partners/statement.js" },
+  payout: { parent: "statements", needs: ["manage"], module: "partners/payout.js", help: "payouts.md" },
 
   status: {
     title: "Status", icon: "server", group: "Operations", needs: ["readCluster"], module: "operations/status.js",

@@ -3,7 +3,6 @@ package reporting
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/clicklog/reports"
+	"turnout/internal/sheet"
 )
 
 // buildRows sorts the merged rows and converts them to their API form. Rows beyond the limit are
@@ -120,7 +120,7 @@ func Table(report *api.Report) [][]string {
 	for _, row := range report.Rows {
 		var cells []string
 		for _, value := range row.Values {
-			cells = append(cells, EscapeFormula(value))
+			cells = append(cells, sheet.EscapeFormula(value))
 		}
 		cells = append(cells, number(row.Clicks), strconv.FormatUint(row.Visitors, 10), number(row.Suspects), number(row.Invalid), number(row.Bots),
 			number(row.Conversions), number(row.Leads), number(row.Sales), number(row.Rejected))
@@ -182,22 +182,6 @@ func measureColumns(rows []api.ReportRow) (columns []measureColumn) {
 	}
 	return columns
 }
-
-// EscapeFormula inserts an apostrophe wherever a spreadsheet could find the start of a formula in text,
-// which visitors may control.
-func EscapeFormula(text string) string {
-	if strings.ContainsAny(text, ";\t\r\n") {
-		text = innerFormula.ReplaceAllString(text, "$1'$2")
-	}
-	if text != "" && strings.ContainsRune("=+-@\t\r", rune(text[0])) {
-		return "'" + text
-	}
-	return text
-}
-
-// innerFormula matches a formula within a cell. A spreadsheet whose list separator isn't the comma starts a
-// new cell there, even if the text is in quotes.
-var innerFormula = regexp.MustCompile(`([;\t\r\n])([ "]*[-=+@])`)
 
 // currencies returns the sorted codes of all currencies that occur in rows. The amounts function
 // selects the revenue, cost or profit of a row.

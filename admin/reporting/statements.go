@@ -38,6 +38,7 @@ func DescribeStatement(st *statements.Statement, hideStaff bool) api.StatementSu
 	v := api.StatementSummary{
 		Partner: st.Partner, Month: st.Month.String(), Status: api.StatusOpen, Total: describeTotals(&st.Totals),
 		Reopened: append([]statements.Payment{}, st.Reopened...), UnpaidMonths: []string{}, Owed: describeOwed(&st.Owed), Restore: st.Restore,
+		PendingPayout: st.PendingPayout,
 	}
 	if st.Payment != nil {
 		v.Status, v.Payment = api.StatusPaid, new(*st.Payment)
@@ -166,7 +167,7 @@ func NewTableWriter(w io.Writer, format, name string, header []string, types []s
 			// text, but CSV has no types.
 			for i, kind := range types {
 				if kind == sheet.TextCell {
-					cells[i] = EscapeFormula(cells[i])
+					cells[i] = sheet.EscapeFormula(cells[i])
 				}
 			}
 			return out.Write(cells)
@@ -200,11 +201,23 @@ func timeCell(t *time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
+func payeeCells(p *api.Payee) []string {
+	if p == nil {
+		p = &api.Payee{}
+	}
+	changed := ""
+	if p.Changed {
+		changed = timeCell(&p.SetAt)
+	}
+	return []string{p.Name, p.Method, p.Account, p.Holder, changed}
+}
+
 // WriteStatements writes a table with a row for each partner and currency.
 func WriteStatements(w io.Writer, format string, list *api.StatementList) error {
 	table := newStatementTable(w, format, "statements",
 		"partner month status currency sales# revenue# commission# held# in_review# payable# paid# paid_at@ paid_by reference unpaid_months "+
-			"owed_held# owed_in_review# owed_payable# owed_months time_zone restored_at@")
+			"owed_held# owed_in_review# owed_payable# owed_months time_zone restored_at@ "+
+			"payee payout_method payout_account account_holder payout_changed_at@ pending_payout")
 	for _, st := range list.Statements {
 		t := &st.Total
 		all := maps.Clone(t.Revenue)
@@ -227,6 +240,7 @@ func WriteStatements(w io.Writer, format string, list *api.StatementList) error 
 			row := []string{st.Partner, st.Month, st.Status, c, sales, t.Revenue[c], t.Commission[c], t.Held[c], t.InReview[c], t.Payable[c], t.Paid[c]}
 			row = append(append(row, payment...), strings.Join(st.UnpaidMonths, " "))
 			row = append(row, st.Owed.Held[c], st.Owed.InReview[c], st.Owed.Payable[c], strings.Join(st.Owed.Months, " "), list.TimeZone, restored)
+			row = append(append(row, payeeCells(st.Payee)...), st.PendingPayout)
 			if err := table.Write(row); err != nil {
 				return err
 			}

@@ -57,7 +57,7 @@ Months begin in the time zone of the setting statement_time_zone. Times are UTC.
 
 A commission is held during the partner's holding period, while its sale waits for a review (see turnout conversions
 approve), and while the click is still being looked for. After that it is payable, until you mark the statement as paid.
-Each month is paid by itself.`,
+turnout statements pay marks one month, and turnout payouts pays all months through PayPal or Wise.`,
 		Example: `  turnout statements show mia --month 2026-11 -o mia.xlsx
   turnout statements show mia --held-for review`,
 		Args: argsBetween(0, 1, "the name of a partner"),
@@ -138,11 +138,17 @@ func printOwed(out io.Writer, list []api.StatementSummary, total *api.Owed, zone
 	return w.Flush()
 }
 
-// printRestoreWarning names the statements in list whose payment a restore may have forgotten.
-func printRestoreWarning(out io.Writer, list []api.StatementSummary) {
+// printPaymentWarnings names the statements in list whose payment a restore may have forgotten, and the open
+// ones whose payout details have changed or whose partner is in a pending payout.
+func printPaymentWarnings(out io.Writer, list []api.StatementSummary) {
 	var names []string
 	var last api.StatementSummary
 	for _, st := range list {
+		if st.PendingPayout != "" {
+			fmt.Fprintf(out, "note: %s is in the payout %s, which isn't marked as paid yet\n", st.Partner, st.PendingPayout)
+		} else if st.Status == api.StatusOpen && st.Total.Lines > 0 {
+			printChangedPayee(out, st.Partner, st.Payee)
+		}
 		if st.Restore != nil {
 			names, last = append(names, st.Partner), st
 		}
@@ -168,7 +174,7 @@ func printStatements(cmd *cobra.Command, list []api.StatementSummary, total *api
 		row("total\t\t", total)
 	}
 	err := w.Flush()
-	printRestoreWarning(cmd.ErrOrStderr(), list)
+	printPaymentWarnings(cmd.ErrOrStderr(), list)
 	for _, st := range list {
 		if len(st.Total.InReview) > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "note: %s of %s waits for a review; see: turnout statements %[2]s --month %s --held-for review\n",
@@ -234,6 +240,7 @@ func statementsPayCommand() *cobra.Command {
 		Use:   "pay [PARTNER]",
 		Short: "Mark a month's statement as paid, for one partner or for all",
 		Long: `Mark a month's statement as paid, for one partner or for all whose statements are open. Turnout moves no money.
+Partners in a pending payout are left out; see turnout payouts.
 
 The command shows the payable amounts and asks for confirmation. If they change before you confirm, nothing is marked.
 A paid statement is frozen, and records the name of your token. These go to the partner's next open statement instead:
@@ -259,13 +266,13 @@ To take back a mistake, use turnout statements reopen.`,
 				pay.Payable[st.Partner] = st.Total.Payable
 			}
 			if yes || amount != "" { // Otherwise it comes with the table.
-				printRestoreWarning(cmd.ErrOrStderr(), due)
+				printPaymentWarnings(cmd.ErrOrStderr(), due)
 			}
 			switch {
 			case len(due) == 0:
-				return fmt.Errorf("no statement for %s is open and has lines; nothing was changed", pay.Month)
+				return fmt.Errorf("no statement for %s is open and has lines, other than those in pending payouts; nothing was changed", pay.Month)
 			case amount != "":
-				pay.Payable[args[0]], err = parseAmounts(amount)
+				pay.Payable[args[0]], err = parseAmounts("--amount", amount)
 			case !yes:
 				if err = printStatements(cmd, due, nil); err == nil {
 					fmt.Fprint(cmd.ErrOrStderr(), "Type yes to mark the payable amounts as paid: ")
@@ -296,7 +303,7 @@ To take back a mistake, use turnout statements reopen.`,
 }
 
 // statementsToPay returns the statement of the partner in args, or else all open statements that have
-// lines.
+// lines and wait for no payout.
 func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month string) (due []api.StatementSummary, err error) {
 	path := statementPath(args) + "?consistent=true&month=" + url.QueryEscape(month)
 	if len(args) == 1 {
@@ -307,7 +314,7 @@ func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month 
 	var list api.StatementList
 	err = c.GetJSON(cmd.Context(), path, &list)
 	for _, st := range list.Statements {
-		if st.Status == api.StatusOpen && st.Total.Lines > 0 {
+		if st.Status == api.StatusOpen && st.Total.Lines > 0 && st.PendingPayout == "" {
 			due = append(due, st)
 		}
 	}
@@ -315,12 +322,12 @@ func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month 
 }
 
 // parseAmounts is the inverse of formatAmounts. The server validates the numbers and currencies.
-func parseAmounts(text string) (map[string]string, error) {
+func parseAmounts(flag, text string) (map[string]string, error) {
 	amounts := map[string]string{}
 	for part := range strings.SplitSeq(text, ",") {
 		fields := strings.Fields(part)
 		if len(fields) != 2 || amounts[fields[1]] != "" {
-			return nil, usage.Errorf("--amount: is %q, want one amount for each currency, such as '12.50 USD, 900 JPY'", text)
+			return nil, usage.Errorf("%s: is %q, want one amount for each currency, such as '12.50 USD, 900 JPY'", flag, text)
 		}
 		amounts[fields[1]] = fields[0]
 	}

@@ -188,7 +188,7 @@ func TestHeldCommissionIsReviewed(t *testing.T) {
 	p.click("Review")
 	p.wantTerms(map[string]string{"Sales": "1"})
 	p.click("1002")
-	p.waitText("held until an admin reviews it")
+	p.waitText("held until it is reviewed")
 	p.checkAccessibility("sale")
 	p.click("Reject commission")
 	p.click("Reject")

@@ -110,6 +110,7 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 	if n.get("/v1/statements", &list); list.Total.Paid["USD"] != "49.50" {
 		t.Errorf("the API has %v as paid", list.Total.Paid)
 	}
+	p.click("Export")
 	p.click("CSV")
 	if file := p.download(); !strings.Contains(string(file.Content), ",paid,USD,1,49.99,5.50,") {
 		t.Errorf("%s lacks a paid statement:\n%s", file.Name, file.Content)
@@ -207,6 +208,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	p.click(month)
 	p.wantColumn("Sales and refunds", "Commission", "12.00 USD", "4.55 USD")
 	checkView("statement")
+	p.click("Export")
 	p.click("CSV")
 	if file := p.download(); strings.Count(string(file.Content), "\nmia,") != 2 || strings.Contains(string(file.Content), "zebra") {
 		t.Errorf("%s has\n%s", file.Name, file.Content)

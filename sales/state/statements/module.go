@@ -12,11 +12,13 @@ func init() {
 			module.Define(80, "pay statements", module.LevelLedger, DecodePay, Pay.Apply, module.Slow).TrackFrom(module.LevelCredit),
 			module.Define(81, "reopen statement", module.LevelLedger, DecodeReopen, Reopen.Apply, module.Slow).TrackFrom(module.LevelCredit),
 			module.Define(87, "set calendar", module.LevelCredit, DecodeSetCalendar, SetCalendar.Apply, module.Slow),
+			module.Define(95, "create payout", module.LevelCredit, DecodeCreatePayout, CreatePayout.Apply, module.Slow).TrackFrom(module.LevelCredit),
+			module.Define(96, "close payout", module.LevelCredit, DecodeClosePayout, ClosePayout.Apply, module.Slow).TrackFrom(module.LevelCredit),
 		},
 		Buckets: []module.Bucket{
 			{Number: 31, Name: Bucket, Level: module.LevelLedger, Check: Check},
 		},
-		Revert:       map[string]module.Reverter{PaymentKind: module.Irreversible},
+		Revert:       map[string]module.Reverter{PaymentKind: module.Irreversible, PayoutKind: module.Irreversible},
 		AfterRestore: afterRestore,
 	})
 }

@@ -24,6 +24,10 @@ type Payment struct {
 	At        time.Time         `json:"at"`
 	Reference string            `json:"reference"` // free text, such as the number of a bank transfer
 
+	// These fields are set if the payment was part of a [Payout].
+	Payout     string    `json:"payout,omitempty"`
+	ExportedAt time.Time `json:"exported_at,omitzero"`
+
 	// These fields are set if the payment was taken back.
 	ReopenedBy string    `json:"reopened_by,omitempty"`
 	ReopenedAt time.Time `json:"reopened_at,omitzero"`
@@ -117,7 +121,7 @@ func DecodePay(d *record.Decoder) (Pay, error) {
 }
 
 // Apply marks the statements as paid. It refuses with a *[ConflictError] if one of them is already
-// paid, has no lines, or has other payable amounts.
+// paid, has no lines, has other payable amounts, or belongs to a partner in a pending payout.
 func (c Pay) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result, error) {
 	v, partners := viewOf(tx.Bolt), slices.Sorted(maps.Keys(c.Payable))
 	payable := make([]Money, len(partners))
@@ -134,21 +138,28 @@ func (c Pay) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result
 	for i, partner := range partners {
 		paid := payable[i]
 		maps.DeleteFunc(paid, func(_ string, amount money.Decimal) bool { return amount.IsNegative() })
-		if err := v.move(tx, partner, c.Month, v.firstOpen(partner, c.Month+1), func(_, _ []byte, p *packedLine) (bool, error) {
-			_, covered := paid[string(p.commission.currency[:])]
-			return !covered || heldFor(p.hold, p.due, at.Time) != NotHeld, nil
-		}); err != nil {
-			return module.Result{}, err
-		}
 		payment := Payment{Amount: paid.Strings(), By: c.By, At: at.Time, Reference: c.Reference}
-		if err := v.putJSON(tx, monthKey(keyPayment, partner, c.Month), payment); err != nil {
-			return module.Result{}, err
-		}
-		if err := tx.Record(PaymentKind, partner, nil, payment.decision(c.Month)); err != nil {
+		if err := v.freeze(tx, partner, c.Month, payment, func(_ []byte, p *packedLine) bool {
+			_, covered := paid[string(p.commission.currency[:])]
+			return covered && heldFor(p.hold, p.due, at.Time) == NotHeld
+		}); err != nil {
 			return module.Result{}, err
 		}
 	}
 	return module.Result{Index: at.Index}, nil
+}
+
+// freeze stores the payment of a statement, and moves the lines that it doesn't cover to the next open month.
+func (v view) freeze(tx *module.Tx, partner string, m Month, payment Payment, covers func(key []byte, p *packedLine) bool) error {
+	if err := v.move(tx, partner, m, v.firstOpen(partner, m+1), func(key, _ []byte, p *packedLine) (bool, error) {
+		return !covers(key, p), nil
+	}); err != nil {
+		return err
+	}
+	if err := v.putJSON(tx, monthKey(keyPayment, partner, m), payment); err != nil {
+		return err
+	}
+	return tx.Record(PaymentKind, partner, nil, payment.decision(m))
 }
 
 // check returns a *[ConflictError] if c can't mark st as paid.
@@ -156,6 +167,8 @@ func (c Pay) check(st *Statement) error {
 	switch seen := c.Payable[st.Partner]; {
 	case st.Payment != nil:
 		return conflict(st.Partner, c.Month, "was already marked as paid by %s at %s", st.Payment.By, st.Payment.At.Format(time.RFC3339))
+	case st.PendingPayout != "":
+		return conflict(st.Partner, c.Month, "waits for the payout %s; mark that as paid, or cancel it", st.PendingPayout)
 	case st.Lines == 0:
 		return conflict(st.Partner, c.Month, "has no lines, so there is nothing to pay")
 	case !st.Payable.Equal(seen):

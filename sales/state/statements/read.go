@@ -26,6 +26,8 @@ type Statement struct {
 	Owed Owed
 	// Restore is not nil if the statement may have been paid, and a restore has forgotten that.
 	Restore *Restore
+	// PendingPayout is the ID of the pending payout that includes the partner. It is empty for a paid statement.
+	PendingPayout string
 }
 
 func (v view) statement(partner string, m Month, now time.Time) (st Statement, err error) {
@@ -40,6 +42,13 @@ func (v view) statement(partner string, m Month, now time.Time) (st Statement, e
 	if st.Totals, err = v.totals(partner, m, now); err != nil {
 		return st, err
 	}
+	if st.Payment == nil {
+		reserved, err := v.reservation(partner)
+		if err != nil {
+			return st, err
+		}
+		st.PendingPayout = reserved.payout
+	}
 	st.Restore, err = v.restoreOf(&st)
 	return st, err
 }
@@ -48,6 +57,8 @@ func (v view) statement(partner string, m Month, now time.Time) (st Statement, e
 type Owed struct {
 	Totals
 	Months []Month
+	// LastSent is when the partner's payout details were last used for a payment. It is zero before the first one.
+	LastSent time.Time
 }
 
 // owed adds up the partner's open statements. known is a statement whose totals need not be calculated again.
@@ -65,7 +76,8 @@ func (v view) owed(known *Statement, now time.Time) (o Owed, err error) {
 		o.Add(&t)
 		o.Months = append(o.Months, m)
 	}
-	return o, nil
+	o.LastSent, err = v.lastSent(known.Partner)
+	return o, err
 }
 
 // partners returns the names of the partners that have ever had a line.

@@ -29,11 +29,16 @@ func (v view) restoreOf(st *Statement) (r *Restore, err error) {
 	if st.Payment != nil || st.Lines == 0 {
 		return nil, nil
 	}
+	return v.restoreSince(st.Month)
+}
+
+// restoreSince returns the latest restore if it was in month m or later, and otherwise nil.
+func (v view) restoreSince(m Month) (r *Restore, err error) {
 	if err := v.getJSON(keyRestore, &r); r == nil || err != nil {
 		return nil, err
 	}
 	c, err := v.calendar()
-	if err != nil || st.Month > c.monthOf(r.RestoredAt) {
+	if err != nil || m > c.monthOf(r.RestoredAt) {
 		return nil, err
 	}
 	return r, nil

@@ -12,6 +12,8 @@
 //  2. Each line is on exactly one statement.
 //  3. A paid statement has only the lines that were paid, and nothing changes it except [Reopen]. A
 //     line that belongs in a paid month goes to the next month that is open.
+//  4. A partner is in at most one pending [Payout], and can't be paid in another way meanwhile. Marking
+//     the payout as paid pays exactly the lines that it has reserved.
 //
 // Together, they ensure that no commission is lost or paid twice.
 package statements
@@ -38,6 +40,8 @@ const (
 	keyPayment  = 'p' // month → Payment
 	keyReopened = 'r' // month → list of the Payments that were taken back
 	keyTerms    = 't' // time → the partner's terms until that time; empty if there were none
+	keyReserved = 'x' // nothing → the partner's lines in a pending payout
+	keyPayout   = 'o' // nothing, and an ID in place of the partner → Payout
 )
 
 func partnerKey(kind byte, partner string) []byte {
@@ -123,6 +127,10 @@ func Check(key, body []byte) (err error) {
 		err = decodeJSON(body, new([]Payment))
 	case kind == keyTerms && n == 8:
 		_, err = decodeFormerTerms(body)
+	case kind == keyReserved && n == 0:
+		_, err = decodeReservation(body)
+	case kind == keyPayout && n == 0:
+		err = decodeJSON(body, new(Payout))
 	case bytes.Equal(key, keyRestore):
 		err = decodeJSON(body, new(Restore))
 	case bytes.Equal(key, keyCalendar):

@@ -12,6 +12,7 @@ const statuses = { sale: "Sale", lead: "Lead", rejected: "Rejected" };
 
 function describePayment({ name, before, after, others = [] }) {
   if (!after) return `reopened ${name}'s statement for ${monthName(before.month)}`;
+  if (others.some((other) => other.after.month !== after.month)) return `marked ${others.length + 1} statements as paid`;
   if (others.length > 0) return `marked ${plural(others.length + 1, "statement")} for ${monthName(after.month)} as paid`;
   const statement = `${name}'s statement for ${monthName(after.month)}`;
   return hasAmount(after.amount) ? `marked ${statement} as paid` : `closed ${statement} without a payment`;
@@ -46,5 +47,9 @@ export const decisions = {
   },
   sale: { action: ({ name, before }) => `${before ? "corrected" : "added"} ${order(name)}`, fields: saleFields },
   payment: { action: describePayment, fields: paymentFields },
+  payout: {
+    action: ({ name, after }) => `${after.status === "pending" ? "created" : "canceled"} the payout ${name}`,
+    fields: ({ after }) => [{ label: "Amount", after: money(after.amount) }],
+  },
   backup: { action: () => "downloaded a backup", fields: () => [] },
 };

@@ -3,7 +3,7 @@ import { download, get } from "../../lib/api.js";
 import { day, money } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html } from "../../lib/preact.js";
-import { Button } from "../../ui/button.js";
+import { ExportMenu } from "../../ui/menu.js";
 import { Badge, Card, Empty, Notice, Stats } from "../../ui/page.js";
 import { Pager, usePages } from "../../ui/paging.js";
 import { Table } from "../../ui/table.js";
@@ -32,17 +32,17 @@ export function Balance({ total, third }) {
 }
 
 /** StatusBadge shows whether a statement is paid. */
-export function StatusBadge({ statement: { status, total } }) {
+export function StatusBadge({ statement: { status, total, pending_payout: payout } }) {
   // Paying a statement moves its held sales and negative amounts to the next one, which may leave it empty.
   if (status === "paid") return total.lines > 0 ? html`<${Badge} tone="good">Paid<//>` : html`<${Badge}>Carried over<//>`;
-  return total.lines > 0 ? html`<${Badge} tone="info">Open<//>` : html`<${Badge}>No sales<//>`;
+  return total.lines > 0 ? html`<${Badge} tone="info">${payout && hasAmount(total.payable) ? "Being paid" : "Open"}<//>` : html`<${Badge}>No sales<//>`;
 }
 
 /** totalColumns are the columns of a table of statements that show their totals and status. */
 export const totalColumns = [
   ...["Revenue", "Held", "Payable", "Paid"]
     .map((title) => ({ title, class: "number", cell: ({ total }) => html`<${Money} amounts=${total[title.toLowerCase()]} />` })),
-  { title: "Status", class: "nowrap", cell: (statement) => statement.status && html`<${StatusBadge} statement=${statement} />` },
+  { title: "Status", class: "nowrap", phone: "end", cell: (statement) => statement.status && html`<${StatusBadge} statement=${statement} />` },
 ];
 
 /** History lists the statements in a result of useHistory. hrefOf returns the address of a statement. */
@@ -56,8 +56,7 @@ export function History({ history: { statements, time_zone: zone }, hrefOf }) {
 /** ExportButtons save a partner's statement. Without a partner, they save the totals of all partners. */
 export function ExportButtons({ partner, month }) {
   const [name, path] = partner ? [`statement-${partner}`, statementPath(partner)] : ["statements", "/v1/statements"];
-  const save = (format) => () => download(`${name}-${month}.${format}`, path, { month, format });
-  return html`<${Button} icon="download" onClick=${save("csv")}>CSV<//><${Button} icon="download" onClick=${save("xlsx")}>Excel<//>`;
+  return html`<${ExportMenu} action=${(format) => ({ run: () => download(`${name}-${month}.${format}`, path, { month, format }) })} />`;
 }
 
 /** PaymentNotice describes the payment of a statement, if it has one. */
@@ -99,13 +98,13 @@ export function Lines({ pages, hrefOf }) {
   const order = (line) => line.order_number || line.txid || "No order number";
   const columns = [
     { title: "Order", cell: (line) => (hrefOf ? html`<a href=${hrefOf(line)}>${order(line)}</a>` : order(line)) },
-    { title: "Date", class: "nowrap", cell: (line) => html`<${Time} value=${line.time} />` },
-    { title: "Type", class: "nowrap", cell: kindOf },
+    { title: "Date", class: "nowrap", phone: "untitled", cell: (line) => html`<${Time} value=${line.time} />` },
+    { title: "Type", class: "nowrap", phone: "untitled", cell: kindOf },
     { title: "Link or coupon", cell: (line) => line.link || line.coupon || "–" },
     { title: "Revenue", class: "number", cell: (line) => html`<${Money} amounts=${{ [line.currency]: line.revenue }} />` },
     { title: "Rate", class: "number", cell: (line) => line.rate },
-    { title: "Commission", class: "number", cell: (line) => html`<${Money} amounts=${{ [line.commission_currency]: line.commission }} />` },
-    { title: "Status", class: "nowrap", cell: (line) => html`<${LineStatus} line=${line} />` },
+    { title: "Commission", class: "number", phone: "end", cell: (line) => html`<${Money} amounts=${{ [line.commission_currency]: line.commission }} />` },
+    { title: "Status", class: "nowrap", phone: "untitled", cell: (line) => html`<${LineStatus} line=${line} />` },
   ];
   const empty = html`<${Empty} title=${pages.data.payment ? "Nothing was payable, so everything moved to the next statement." : "No sales for this month."} />`;
   return html`

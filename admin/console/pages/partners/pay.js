@@ -10,7 +10,20 @@ import { Money } from "../../ui/values.js";
 import { currentMonth, hasAmount, isNegative, monthName } from "./terms.js";
 
 /** isPayable reports whether a statement can be marked as paid. */
-export const isPayable = (statement) => statement.status === "open" && statement.total.lines > 0;
+export const isPayable = (statement) => statement.status === "open" && statement.total.lines > 0 && !statement.pending_payout;
+
+/** payeeName returns the display name of the partner of a statement, or of an item of a payout. */
+export const payeeName = ({ partner, payee }) => payee?.name ?? partner;
+
+/** ChangedPayees points out the statements or items of a payout whose payout details have changed since the last payment. */
+export function ChangedPayees({ rows }) {
+  const changed = rows.map(({ payee }) => payee).filter((payee) => payee?.changed);
+  return changed.length > 0 && html`
+    <${Notice} tone="warning">
+      <strong>Payout details have changed.</strong> Confirm them with the partner before you pay.
+      ${changed.map((payee) => html`<div><bdi>${payee.name}</bdi>: ${payee.account || "removed"}, since ${dateTime(payee.set_at)}</div>`)}
+    <//>`;
+}
 
 /** RestoreWarning warns if a restore may have forgotten the payment of one of the statements. */
 export function RestoreWarning({ statements }) {
@@ -40,12 +53,12 @@ function PayDialog({ statements, total, zone, onChange, close }) {
       }
       throw problem;
     }
-    toast(`${single ? `${statements[0].partner}'s statement` : plural(statements.length, "statement")} marked as paid.`);
+    toast(`${single ? `${payeeName(statements[0])}'s statement` : plural(statements.length, "statement")} marked as paid.`);
     onChange();
     close();
   };
   const columns = [
-    { title: "Partner", cell: (row) => row.partner },
+    { title: "Partner", cell: payeeName },
     { title: "Amount", class: "number", cell: (row) => html`<${Money} amounts=${row.total.payable} />` },
   ];
   // A negative amount isn't paid, so a total that includes one would mislead.
@@ -55,9 +68,10 @@ function PayDialog({ statements, total, zone, onChange, close }) {
       <${Form} form=${form} submit="Mark as paid" onSubmit=${pay} onCancel=${close}>
         <p>Turnout doesn't send money. Pay ${single ? "this amount" : "these amounts"} yourself, and record it here.</p>
         <${RestoreWarning} statements=${statements} />
-        <${Table} label="Amounts to pay" scroll columns=${columns} rows=${statements} total=${!single && !negative && { partner: "Total", total }} />
+        <${ChangedPayees} rows=${statements} />
+        <${Table} label="Amounts to pay" scroll columns=${columns} rows=${statements} total=${!single && !negative && total && { partner: "Total", total }} />
         ${negative && html`<${Notice} tone="warning">Negative amounts aren't paid. They are deducted from the partner's next statement.<//>`}
-        ${hasAmount(total.held) && html`<${Notice}>${money(total.held)} is still held, and moves to the next statement.<//>`}
+        ${total && hasAmount(total.held) && html`<${Notice}>${money(total.held)} is still held, and moves to the next statement.<//>`}
         ${month >= currentMonth(zone) && html`<p class="muted">This month isn't over yet. Any further sales will go on next month's statement.</p>`}
         <${TextField} name="reference" label="Reference" hint="Optional, such as a bank transfer ID. Partners can see it." maxlength="200"
           autofocus=${statements.length < 8} />
@@ -66,8 +80,8 @@ function PayDialog({ statements, total, zone, onChange, close }) {
 }
 
 /**
- * openPayDialog marks open statements of one month as paid. total is the API's total for them, and zone their time zone. It calls onChange when
- * they must be loaded again.
+ * openPayDialog marks open statements of one month as paid. total is the API's total for them, if it has one, and zone their time zone. It calls
+ * onChange when they must be loaded again.
  */
 export const openPayDialog = (statements, total, zone, onChange) =>
   openDialog((close) => html`<${PayDialog} statements=${statements} total=${total} zone=${zone} onChange=${onChange} close=${close} />`);

@@ -4,10 +4,10 @@ import { html, useState } from "../../lib/preact.js";
 import { href, hrefWith } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
 import { confirmDialog } from "../../ui/dialog.js";
-import { Card, Loaded, Page } from "../../ui/page.js";
+import { Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { saleHref } from "../sales/table.js";
 import { Balance, ExportButtons, Lines, Owed, PaymentNotice, statementPath, StatusBadge, useStatement } from "./earnings.js";
-import { isPayable, openPayDialog, RestoreWarning } from "./pay.js";
+import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
 import { MonthPicker, ReviewReminder } from "./statements.js";
 import { monthName, readMonth } from "./terms.js";
 
@@ -38,11 +38,13 @@ export default function Statement({ params }) {
     ${current && isPayable(current) && html`<${Button} kind="primary" onClick=${pay}>Mark as paid<//>`}`;
   const badge = pages.data && html`<${StatusBadge} statement=${pages.data} />`;
   return html`
-    <${Page} title="Statement for ${partner}" badge=${badge} actions=${actions} back=${{ href: href("statements", { month }), label: "Statements" }}>
+    <${Page} title="Statement for ${payeeName(pages.data ?? { partner })}" badge=${badge} actions=${actions} back=${{ href: href("statements", { month }), label: "Statements" }}>
       <${Loaded} result=${pages}>${(statement) => html`
         <${Owed} statement=${statement} hrefOf=${(other) => hrefWith({ month: other })} />
         <${MonthPicker} month=${month ?? statement.month} zone=${statement.time_zone} />
         <${PaymentNotice} statement=${statement} />
+        ${statement.pending_payout && html`
+          <${Notice}>This partner is in <a href=${href("payout", { id: statement.pending_payout })}>a payout</a> that isn't marked as paid yet.<//>`}
         <${RestoreWarning} statements=${[statement]} />
         <${ReviewReminder} total=${statement.total} partner=${partner} />
         <${Card}><${Balance} total=${statement.total} /><//>

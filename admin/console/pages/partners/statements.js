@@ -8,7 +8,8 @@ import { Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { Money } from "../../ui/values.js";
 import { Balance, ExportButtons, MonthLinks, totalColumns } from "./earnings.js";
-import { isPayable, openPayDialog, RestoreWarning } from "./pay.js";
+import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
+import { Payouts, services } from "./payouts.js";
 import { addMonths, currentMonth, describeZone, hasAmount, isNegative, monthName, readMonth } from "./terms.js";
 
 /** MonthPicker changes the month in the address. zone is the time zone of the statements, and the children are actions on the month. */
@@ -35,9 +36,11 @@ export function ReviewReminder({ total, partner }) {
 // OwedNow shows what all partners are owed, whichever month is selected.
 function OwedNow({ list: { owed, statements, time_zone: zone } }) {
   const links = html`<span class="open-months"><${MonthLinks} months=${owed.months} zone=${zone} hrefOf=${(month) => hrefWith({ month })} /></span>`;
-  const debtors = statements.filter((statement) => isNegative(statement.owed.payable)).map(({ partner }) => partner);
+  const debtors = statements.filter((statement) => isNegative(statement.owed.payable)).map(payeeName);
+  const actions = owed.months.length > 0 &&
+    Object.entries(services).map(([service, title]) => html`<${Button} href=${href("payout", { service })}>Pay with ${title}<//>`);
   return html`
-    <${Card} title="Owed now" description="For all partners, across all months.">
+    <${Card} title="Owed now" description="For all partners, across all months." actions=${actions}>
       <${Balance} total=${owed} third=${{ label: "Not paid yet", value: owed.months.length > 0 ? links : "–" }} />
       ${debtors.length > 0 && html`<p class="muted">The payable amount is reduced by the negative balance of ${debtors.join(", ")}.</p>`}
     <//>`;
@@ -56,11 +59,12 @@ function salesFirst(statements) {
   return [...statements.filter((statement) => !isEmpty(statement)), ...statements.filter(isEmpty)];
 }
 
-function Month({ list, month, loading, reload }) {
+function Month({ list, month, user, loading, reload }) {
   const { statements, total, owed, time_zone: zone } = list;
   const payable = loading ? [] : statements.filter(isPayable);
   const payOne = (statement) => html`<${Button} onClick=${() => openPayDialog([statement], statement.total, zone, reload)}>Mark as paid<//>`;
-  const name = ({ partner }) => (partner ? html`<a href=${href("statement", { partner, month: list.month })}>${partner}</a>` : "Total");
+  const payAll = () => openPayDialog(payable, !statements.some((statement) => statement.pending_payout) && total, zone, reload);
+  const name = (row) => (row.partner ? html`<a href=${href("statement", { partner: row.partner, month: list.month })}>${payeeName(row)}</a>` : "Total");
   const columns = [
     { title: "Partner", cell: name },
     ...totalColumns,
@@ -74,18 +78,20 @@ function Month({ list, month, loading, reload }) {
   return html`
     <${MonthPicker} month=${month} zone=${zone}>
       <${ExportButtons} month=${month} />
-      <${Button} kind="primary" disabled=${payable.length === 0} onClick=${() => openPayDialog(payable, total, zone, reload)}>Mark all as paid<//>
+      <${Button} kind="primary" disabled=${payable.length === 0} onClick=${payAll}>Mark all as paid<//>
     <//>
     <${RestoreWarning} statements=${statements} />
     <${Card} flush>
       <${Table} label="Statements" columns=${columns} rows=${salesFirst(statements)} rowKey=${({ partner }) => partner} empty=${empty}
         total=${statements.length > 1 && { total, owed }} />
     <//>
-    <p class="note">Months are in ${describeZone(zone)}. <a href=${href("settings", { section: "conversions" })}>Change the time zone</a></p>`;
+    <p class="note">
+      Months are in ${describeZone(zone)}. ${user.can.admin && html`<a href=${href("settings", { section: "conversions" })}>Change the time zone</a>`}
+    </p>`;
 }
 
 /** Statements shows what is owed now, and what all partners have earned in a month. */
-export default function Statements({ params }) {
+export default function Statements({ params, user }) {
   const month = readMonth(params);
   const result = useLoad((signal) => get("/v1/statements", { month }, { signal }), [month]);
   return html`
@@ -93,7 +99,8 @@ export default function Statements({ params }) {
       <${Loaded} result=${result}>${(list) => html`
         <${OwedNow} list=${list} />
         <${ReviewReminder} total=${list.owed} />
-        <${Month} list=${list} month=${month ?? list.month} loading=${result.loading} reload=${result.reload} />`}
+        <${Payouts} />
+        <${Month} list=${list} month=${month ?? list.month} user=${user} loading=${result.loading} reload=${result.reload} />`}
       <//>
     <//>`;
 }

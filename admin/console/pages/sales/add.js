@@ -54,5 +54,5 @@ function AddSaleDialog({ close }) {
     <//>`;
 }
 
-/** openAddSaleDialog lets an admin add a sale by hand. The promise resolves to the sale, or to undefined if the user cancels. */
+/** openAddSaleDialog lets the user add a sale by hand. The promise resolves to the sale, or to undefined if the user cancels. */
 export const openAddSaleDialog = () => openDialog((close) => html`<${AddSaleDialog} close=${close} />`);

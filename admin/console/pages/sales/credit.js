@@ -1,4 +1,4 @@
-// This dialog lets an admin decide which partner gets an order.
+// This dialog lets the user decide which partner gets an order.
 import { get, post } from "../../lib/api.js";
 import { amount } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";

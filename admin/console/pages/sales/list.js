@@ -51,10 +51,10 @@ function Toolbar({ params, filters, period, user }) {
         value=${params.get("search") ?? filters.search} onChange=${search} />
       <${PeriodPicker} period=${period} allTime />
       <${SelectField} label="Status" hideLabel options=${statusFilters} value=${filters.held ? "held" : filters.status} onChange=${setStatus} />
-      <${PickedFilter} kind="partner" label="Partner" value=${partner} names=${["partner"]} allowed=${user.can.admin} extra=${[noPartner]} />
+      <${PickedFilter} kind="partner" label="Partner" value=${partner} names=${["partner"]} allowed=${user.can.manage} extra=${[noPartner]} />
       <${PickedFilter} kind="link" label="Link" value=${link} names=${["slug", "domain", "link"]} allowed=${user.can.readLinks} />
       <${PickedFilter} kind="tag" label="Tag" value=${filters.tag} names=${["tag"]} allowed=${user.can.readLinks} />
-      <${PickedFilter} kind="store" label="Store" value=${filters.store} names=${["store"]} allowed=${user.can.admin} />
+      <${PickedFilter} kind="store" label="Store" value=${filters.store} names=${["store"]} allowed=${user.can.manage} />
     </div>`;
 }
 
@@ -83,7 +83,7 @@ function Attention({ showsHeld, user }) {
       <${Notice} tone="warning" action=${html`<${Button} href=${href("postbacks", { result: "refused" })}>See why<//>`}>
         ${plural(refused, "postback was", "postbacks were")} refused, so sales may be missing.
       <//>`}
-    ${held > 0 && user.can.admin && !showsHeld && html`
+    ${held > 0 && user.can.manage && !showsHeld && html`
       <${Notice} action=${html`<${Button} href=${href("sales", { review: "held" })}>Review<//>`}>
         Some sales are held for review.
       <//>`}`;
@@ -120,7 +120,7 @@ export default function Sales({ params, user }) {
   const exportLink = (format) => ({ href: basePath + url("/v1/conversions", { ...query, format }), download: `sales.${format}` });
   const actions = html`
     <${ExportMenu} action=${exportLink} />
-    ${user.can.admin && html`
+    ${user.can.manage && html`
       <${Menu} icon="upload" label="Import" items=${imports} />
       <${Button} kind="primary" icon="plus" onClick=${add}>Add a sale<//>`}`;
   const filtered = period.name !== "all" || Object.values(filters).some(Boolean);

@@ -36,7 +36,7 @@ function Figures({ sale }) {
 }
 
 function describeReview(sale) {
-  if (sale.review === "pending") return sale.partner ? "The commission is held until an admin reviews it." : "No one earns a commission until an admin credits the sale.";
+  if (sale.review === "pending") return sale.partner ? "The commission is held until it is reviewed." : "No one earns a commission until a Manager or admin credits the sale.";
   const decision = [sale.review, sale.reviewed_by && `by ${sale.reviewed_by}`, sale.reviewed_at && `on ${dateTime(sale.reviewed_at)}`].filter(Boolean);
   return `The commission was ${decision.join(" ")}.`;
 }

@@ -63,7 +63,7 @@ export function SaleLink({ sale, user }) {
 }
 
 /** PartnerName names a partner, with a link to its page if the user may open that. */
-export const PartnerName = ({ name, user }) => (name && user.can.admin ? html`<a href=${href("partner", { name })}>${name}</a>` : name || "–");
+export const PartnerName = ({ name, user }) => (name && user.can.manage ? html`<a href=${href("partner", { name })}>${name}</a>` : name || "–");
 
 function columnsFor(sales, user) {
   const order = (sale) => (user.can.readClicks && !user.partner ? html`<a href=${saleHref(sale)}>${orderName(sale)}</a>` : orderName(sale));

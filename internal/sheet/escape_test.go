@@ -1,4 +1,4 @@
-package reporting
+package sheet
 
 import "testing"
 

@@ -1,0 +1,251 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"turnout/admin/api"
+	"turnout/node/command/client"
+	"turnout/node/usage"
+	"turnout/sales/files/payoutfile"
+)
+
+func payoutsCommand() *cobra.Command {
+	return groupCommand("payouts", "Export what is payable as files for PayPal or Wise, and mark it as paid",
+		payoutsListCommand(), payoutsCreateCommand(), payoutsShowCommand(), payoutsDownloadCommand(), payoutsPayCommand(), payoutsCancelCommand())
+}
+
+func payoutPath(id string) string { return "/v1/payouts/" + url.PathEscape(id) }
+
+var payoutIDArg = argsBetween(1, 1, "the ID of a payout")
+
+func payoutsListCommand() *cobra.Command {
+	var o client.Options
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the payouts, newest first",
+		Example: "  turnout payouts list",
+		Args:    noArgs,
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
+			var list api.PayoutList
+			if err := c.GetJSON(cmd.Context(), "/v1/payouts", &list); err != nil {
+				return err
+			}
+			if asJSON {
+				return json.NewEncoder(cmd.OutOrStdout()).Encode(list)
+			}
+			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+			fmt.Fprintln(w, "ID\tSERVICE\tSTATUS\tCREATED\tBY\tPARTNERS\tTOTAL")
+			for _, p := range list.Payouts {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", p.ID, p.Service, p.Status, formatDate(&p.CreatedAt, ""), cell(p.CreatedBy), p.Partners, formatAmounts(p.Total))
+			}
+			return w.Flush()
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
+	return cmd
+}
+
+func payoutsCreateCommand() *cobra.Command {
+	var o client.Options
+	var minimum string
+	var dryRun, asJSON bool
+	cmd := &cobra.Command{
+		Use:   "create SERVICE",
+		Short: "Reserve what is payable through paypal or wise, across all months",
+		Long: `Reserve what is payable through paypal or wise, across all months, and list the partners who are left out.
+
+Then download the files, upload them to the service, and mark the payout as paid. Until you do that or cancel it, its
+partners can't be paid in another way. Sales and refunds that arrive meanwhile don't change its amounts.`,
+		Example: `  turnout payouts create paypal --minimum '25 USD' --dry-run
+  turnout payouts create wise`,
+		Args: argsBetween(1, 1, "paypal or wise"),
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
+			in := api.PayoutRequest{Service: args[0]}
+			if minimum != "" {
+				if in.Minimum, err = parseAmounts("--minimum", minimum); err != nil {
+					return err
+				}
+			}
+			var p api.Payout
+			if err := c.SendJSON(cmd.Context(), http.MethodPost, fmt.Sprint("/v1/payouts?dry_run=", dryRun), in, &p); err != nil {
+				return err
+			}
+			if err := printPayout(cmd, &p, asJSON); err != nil || dryRun {
+				return err
+			}
+			if p.ID == "" {
+				return fmt.Errorf("nothing is payable through %s, so no payout was created", p.Service)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "get its files with: turnout payouts download %s\n", p.ID)
+			return nil
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().StringVar(&minimum, "minimum", "", "leave out what is below these `amounts`, such as '25 USD, 3000 JPY'")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show the amounts")
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
+	return cmd
+}
+
+func payoutsShowCommand() *cobra.Command {
+	var o client.Options
+	var asJSON bool
+	cmd := &cobra.Command{
+		Use:     "show ID",
+		Short:   "Show who gets what in a payout",
+		Example: "  turnout payouts show PK3M7Q2A",
+		Args:    payoutIDArg,
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			var p api.Payout
+			if err := c.GetJSON(cmd.Context(), payoutPath(args[0]), &p); err != nil {
+				return err
+			}
+			return printPayout(cmd, &p, asJSON)
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
+	return cmd
+}
+
+func payoutsDownloadCommand() *cobra.Command {
+	var o client.Options
+	var dir string
+	var decimalComma bool
+	cmd := &cobra.Command{
+		Use:     "download ID",
+		Short:   "Save a file for each currency of a pending payout",
+		Example: "  turnout payouts download PK3M7Q2A",
+		Args:    payoutIDArg,
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			if info, err := os.Stat(dir); err != nil || !info.IsDir() {
+				return usage.Errorf("--dir: is %q, want an existing directory", dir)
+			}
+			var p api.Payout
+			if err := c.GetJSON(cmd.Context(), payoutPath(args[0])+"?consistent=true", &p); err != nil {
+				return err
+			}
+			printPayoutWarnings(cmd.ErrOrStderr(), &p)
+			for _, currency := range slices.Sorted(maps.Keys(p.Total)) {
+				name := filepath.Join(dir, filepath.Base(payoutfile.Name(&p, currency)+".csv"))
+				if err := downloadFile(cmd, c, fmt.Sprintf("%s/file?currency=%s&decimal_comma=%t", payoutPath(p.ID), currency, decimalComma), name); err != nil {
+					return withFlagNames(err)
+				}
+				fmt.Fprintf(cmd.OutOrStdout(), "wrote %s: %s %s\n", name, p.Total[currency], currency)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "once the money is sent, run: turnout payouts pay %s\n", p.ID)
+			return nil
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().StringVar(&dir, "dir", ".", "`directory` for the files")
+	cmd.Flags().BoolVar(&decimalComma, "decimal-comma", false, "write 12,50 instead of 12.50, if your PayPal account asks for it")
+	return cmd
+}
+
+func payoutsPayCommand() *cobra.Command {
+	var o client.Options
+	var reference string
+	cmd := &cobra.Command{
+		Use:   "pay ID",
+		Short: "Mark exactly the amounts of a payout as paid",
+		Long: `Mark exactly the amounts of a payout as paid. Turnout moves no money. Repeating the command changes nothing.
+
+The statements that have these amounts are frozen, and their other lines move to the partner's next open statement.`,
+		Example: "  turnout payouts pay PK3M7Q2A --reference 'batch 4711'",
+		Args:    payoutIDArg,
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return closePayout(cmd, c, payoutPath(args[0])+"/pay", map[string]string{"reference": reference})
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().StringVar(&reference, "reference", "", "`text` to record with the payments, which partners can see")
+	return cmd
+}
+
+func payoutsCancelCommand() *cobra.Command {
+	var o client.Options
+	cmd := &cobra.Command{
+		Use:     "cancel ID",
+		Short:   "Cancel a payout whose files weren't sent, so that its amounts can be paid again",
+		Example: "  turnout payouts cancel PK3M7Q2A",
+		Args:    payoutIDArg,
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			return closePayout(cmd, c, payoutPath(args[0])+"/cancel", nil)
+		}),
+	}
+	o.Register(cmd)
+	return cmd
+}
+
+func closePayout(cmd *cobra.Command, c *client.Client, path string, body any) error {
+	var p api.Payout
+	if err := c.SendJSON(cmd.Context(), http.MethodPost, path, body, &p); err != nil {
+		return withFlagNames(err)
+	}
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), describePayout(&p))
+	return err
+}
+
+func describePayout(p *api.Payout) string {
+	return fmt.Sprintf("payout %s of %s through %s is %s", p.ID, formatAmounts(p.Total), p.Service, p.Status)
+}
+
+func printPayout(cmd *cobra.Command, p *api.Payout, asJSON bool) error {
+	defer printPayoutWarnings(cmd.ErrOrStderr(), p)
+	if asJSON {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(p)
+	}
+	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	if p.ID != "" {
+		fmt.Fprintln(w, describePayout(p))
+	}
+	fmt.Fprintln(w, "PARTNER\tAMOUNT\tPAYEE")
+	for _, it := range p.Items {
+		payee := "(changed or deleted since the export)"
+		if it.Payee != nil {
+			payee = client.Printable(it.Payee.Name + " <" + it.Payee.Account + ">")
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\n", it.Partner, formatAmounts(it.Amount), payee)
+	}
+	fmt.Fprintf(w, "total\t%s\n", formatAmounts(p.Total))
+	if len(p.LeftOut) > 0 {
+		fmt.Fprintln(w, "\nLEFT OUT\tAMOUNT\tREASON")
+	}
+	for _, left := range p.LeftOut {
+		fmt.Fprintf(w, "%s\t%s %s\t%s\n", left.Partner, left.Amount, left.Currency, left.Detail)
+	}
+	return w.Flush()
+}
+
+func printPayoutWarnings(out io.Writer, p *api.Payout) {
+	if !p.ClosedAt.IsZero() {
+		return
+	}
+	for _, it := range p.Items {
+		printChangedPayee(out, it.Partner, it.Payee)
+	}
+	if r := p.Restore; r != nil {
+		fmt.Fprintf(out, "warning: these amounts may already have been paid: a backup %s was restored at %s; check your records before you pay\n",
+			describeBackupTime(r.BackupTime, r.Estimated), formatDate(&r.RestoredAt, ""))
+	}
+}
+
+func printChangedPayee(out io.Writer, partner string, p *api.Payee) {
+	if p != nil && p.Changed {
+		fmt.Fprintf(out, "warning: the payout details of %s were changed at %s; confirm them before you pay\n", partner, formatDate(&p.SetAt, ""))
+	}
+}

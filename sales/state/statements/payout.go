@@ -1,0 +1,280 @@
+package statements
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"go.etcd.io/bbolt"
+
+	"turnout/internal/money"
+	"turnout/internal/record"
+	"turnout/raftstore/module"
+)
+
+// A Payout is a set of amounts that were exported for a payment service. It is stored as JSON. It has no payout
+// details, so that those are deleted with their partner.
+type Payout struct {
+	PayoutHeader
+	Items []PayoutItem `json:"items"` // sorted by partner
+}
+
+// A PayoutHeader is the part of a [Payout] that doesn't depend on its partners.
+type PayoutHeader struct {
+	ID        string    `json:"id,omitempty"`
+	Service   string    `json:"service"`
+	Status    string    `json:"status,omitempty"`
+	CreatedBy string    `json:"created_by,omitempty"`
+	CreatedAt time.Time `json:"created_at,omitzero"`
+	ClosedBy  string    `json:"closed_by,omitempty"`
+	ClosedAt  time.Time `json:"closed_at,omitzero"`
+	Reference string    `json:"reference,omitempty"`
+}
+
+// The values of [PayoutHeader.Status].
+const (
+	PayoutPending  = "pending"
+	PayoutPaid     = "paid"
+	PayoutCanceled = "canceled"
+)
+
+// A PayoutItem is what one partner gets in a payout.
+type PayoutItem struct {
+	Partner string            `json:"partner"`
+	Amount  map[string]string `json:"amount"` // by currency
+	// DetailsAt is when the payout details that were exported had been set. DetailsChanged means that they
+	// had replaced others since the partner's previous payment.
+	DetailsAt      time.Time `json:"details_at,omitzero"`
+	DetailsChanged bool      `json:"details_changed,omitempty"`
+
+	Lines []LineID `json:"-"` // set only in a [CreatePayout]
+}
+
+func (it *PayoutItem) money() Money {
+	m := Money{}
+	for currency, text := range it.Amount {
+		m[currency], _ = money.ParseDecimal(text)
+	}
+	return m
+}
+
+// Total adds up the items of p.
+func (p *Payout) Total() (total Money) {
+	for i := range p.Items {
+		total = total.Add(p.Items[i].money())
+	}
+	return total
+}
+
+// PayoutKind identifies the export and the cancellation of a payout in the history, under its ID. Marking it as paid
+// is recorded as the payments of its statements.
+const PayoutKind = "payout"
+
+func (p *Payout) record(tx *module.Tx) error {
+	return tx.Record(PayoutKind, p.ID, nil, map[string]any{"service": p.Service, "status": p.Status, "amount": p.Total().Strings()})
+}
+
+// MaxPayoutLines is the number of unpaid lines that the partners of a payout may have together. A payout is marked as
+// paid by one command.
+const MaxPayoutLines = maxPayLines
+
+var (
+	// ErrNoPayout is returned if no payout has the given ID.
+	ErrNoPayout = errors.New("there is no such payout")
+	// ErrPayoutState is wrapped by the error for an action that the state of a payout or its partners doesn't allow.
+	ErrPayoutState = errors.New("nothing was changed")
+)
+
+func refusePayout(format string, args ...any) (module.Result, error) {
+	return module.Result{Refusal: fmt.Errorf("%s; %w", fmt.Sprintf(format, args...), ErrPayoutState)}, nil
+}
+
+func payoutKey(id string) []byte { return partnerKey(keyPayout, id) }
+
+// CreatePayout is the command that stores a pending payout, and reserves its lines. It names the lines, so that sales
+// that arrive meanwhile can't make it fail.
+type CreatePayout struct{ Payout }
+
+// AppendBody implements [module.Command].
+func (c CreatePayout) AppendBody(dst []byte) []byte {
+	text, _ := json.Marshal(c.Payout) // All its fields can be encoded.
+	dst = record.AppendString(dst, string(text))
+	for _, it := range c.Items {
+		dst = appendLineIDs(dst, it.Lines)
+	}
+	return dst
+}
+
+// DecodeCreatePayout decodes a command written by [CreatePayout.AppendBody].
+func DecodeCreatePayout(d *record.Decoder) (c CreatePayout, err error) {
+	if json.Unmarshal(d.Bytes("payout"), &c.Payout) != nil {
+		d.Fail("payout")
+	}
+	for i := range c.Items {
+		c.Items[i].Lines = readLineIDs(d)
+	}
+	return c, d.Done()
+}
+
+// Apply stores the payout. It refuses with [ErrPayoutState] if a partner is in another pending payout, or if one of the
+// lines has been paid.
+func (c CreatePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result, error) {
+	v := viewOf(tx.Bolt)
+	if v.Get(payoutKey(c.ID)) != nil {
+		return refusePayout("the payout %s exists already", c.ID)
+	}
+	for _, it := range c.Items {
+		lines, found := slices.Sorted(slices.Values(it.Lines)), 0
+		_, total, err := v.sumOpenLines(it.Partner, func(key []byte, _ *packedLine) bool {
+			selected := hasLine(lines, key)
+			if selected {
+				found++
+			}
+			return selected
+		})
+		if err != nil {
+			return module.Result{}, err
+		}
+		if v.Get(partnerKey(keyReserved, it.Partner)) != nil || found != len(lines) || !total.Equal(it.money()) {
+			return refusePayout("%s has just been paid, or included in another payout", it.Partner)
+		}
+	}
+	for _, it := range c.Items {
+		if err := tx.Put(v.Bucket, partnerKey(keyReserved, it.Partner), reservation{c.ID, it.Lines}.append(nil)); err != nil {
+			return module.Result{}, err
+		}
+	}
+	c.Status, c.CreatedAt = PayoutPending, at.Time
+	if err := c.record(tx); err != nil {
+		return module.Result{}, err
+	}
+	return module.Result{Index: at.Index}, v.putJSON(tx, payoutKey(c.ID), c.Payout)
+}
+
+// ClosePayout is the command that marks a pending payout as paid, or cancels it. Repeating it changes nothing.
+type ClosePayout struct {
+	ID            string
+	Status        string // PayoutPaid or PayoutCanceled
+	By, Reference string
+}
+
+// AppendBody implements [module.Command].
+func (c ClosePayout) AppendBody(dst []byte) []byte {
+	for _, text := range []string{c.ID, c.Status, c.By, c.Reference} {
+		dst = record.AppendString(dst, text)
+	}
+	return dst
+}
+
+// DecodeClosePayout decodes a command written by [ClosePayout.AppendBody].
+func DecodeClosePayout(d *record.Decoder) (ClosePayout, error) {
+	c := ClosePayout{ID: d.String("payout"), Status: d.String("status"), By: d.String("author"), Reference: d.String("reference")}
+	return c, d.Done()
+}
+
+// Apply closes the payout. It refuses with [ErrNoPayout], or with [ErrPayoutState] if the payout was closed in the
+// other way.
+func (c ClosePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result, error) {
+	v := viewOf(tx.Bolt)
+	var p *Payout
+	switch err := v.getJSON(payoutKey(c.ID), &p); {
+	case err != nil:
+		return module.Result{}, err
+	case p == nil:
+		return module.Result{Refusal: ErrNoPayout}, nil
+	case p.Status == c.Status:
+		return module.Result{Index: at.Index}, nil
+	case p.Status != PayoutPending:
+		return refusePayout("the payout %s was marked as %s by %s at %s", p.ID, p.Status, p.ClosedBy, p.ClosedAt.Format(time.RFC3339))
+	}
+	p.Status, p.ClosedBy, p.ClosedAt, p.Reference = c.Status, c.By, at.Time, c.Reference
+	for _, it := range p.Items {
+		if p.Status == PayoutPaid {
+			if err := v.payReserved(tx, it.Partner, p); err != nil {
+				return module.Result{}, err
+			}
+		}
+		if err := v.Delete(partnerKey(keyReserved, it.Partner)); err != nil {
+			return module.Result{}, err
+		}
+	}
+	if p.Status == PayoutCanceled {
+		if err := p.record(tx); err != nil {
+			return module.Result{}, err
+		}
+	}
+	return module.Result{Index: at.Index}, v.putJSON(tx, payoutKey(p.ID), p)
+}
+
+// payReserved marks the statements that have reserved lines of the partner as paid. The money has been sent, so a line
+// is paid even if it has been held since. A statement's amount is negative if it was deducted from the others.
+func (v view) payReserved(tx *module.Tx, partner string, p *Payout) error {
+	reserved, err := v.reservation(partner)
+	if err != nil {
+		return err
+	}
+	isReserved := func(key []byte, _ *packedLine) bool { return hasLine(reserved.lines, key) }
+	amounts, _, err := v.sumOpenLines(partner, isReserved)
+	if err != nil {
+		return err
+	}
+	// Beginning with the latest month moves each remaining line only once.
+	for _, m := range slices.Backward(slices.Sorted(maps.Keys(amounts))) {
+		payment := Payment{Amount: amounts[m].Strings(), By: p.ClosedBy, At: p.ClosedAt, Reference: p.Reference, Payout: p.ID, ExportedAt: p.CreatedAt}
+		if err := v.freeze(tx, partner, m, payment, isReserved); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CreatePayout replicates c, and returns the index of the write. It must be called on the leader. It fails with a
+// refusal of c or a common write error (see raftstore.Store.Put).
+func (s *Statements) CreatePayout(ctx context.Context, c CreatePayout) (uint64, error) {
+	r, err := s.log.Propose(ctx, c)
+	return r.Index, err
+}
+
+// ClosePayout is like [Statements.CreatePayout] for a [ClosePayout] command.
+func (s *Statements) ClosePayout(ctx context.Context, c ClosePayout) (uint64, error) {
+	r, err := s.log.Propose(ctx, c)
+	return r.Index, err
+}
+
+// Payout returns the payout with the given ID, or [ErrNoPayout]. If the payout is pending and comes from a backup, it may
+// have been paid since, and the restore is returned too.
+func (s *Statements) Payout(id string) (p Payout, r *Restore, err error) {
+	err = s.log.View(func(tx *bbolt.Tx) error {
+		return errors.Join(viewOf(tx).getJSON(payoutKey(id), &p), viewOf(tx).getJSON(keyRestore, &r))
+	})
+	if err == nil && p.ID == "" {
+		err = ErrNoPayout
+	}
+	if r != nil && (p.Status != PayoutPending || p.CreatedAt.After(r.RestoredAt)) {
+		r = nil
+	}
+	return p, r, err
+}
+
+// Payouts returns all payouts, newest first.
+func (s *Statements) Payouts() (list []Payout, err error) {
+	err = s.log.View(func(tx *bbolt.Tx) error {
+		v, prefix := viewOf(tx), []byte{keyPayout}
+		c := v.Cursor()
+		for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, _ = c.Next() {
+			var p Payout
+			if err := v.getJSON(k, &p); err != nil {
+				return err
+			}
+			list = append(list, p)
+		}
+		return nil
+	})
+	slices.SortStableFunc(list, func(a, b Payout) int { return b.CreatedAt.Compare(a.CreatedAt) })
+	return list, err
+}
