@@ -1,7 +1,7 @@
 // These are the views of the partner page. Each receives { user, params }.
 import { html } from "../lib/preact.js";
 import { href } from "../lib/router.js";
-import { Balance, ExportButtons, History, Lines, Owed, PaymentNotice, StatusBadge, useHistory, useStatement } from "../pages/partners/earnings.js";
+import { Balance, ExportStatement, History, Lines, Owed, PaymentNotice, StatusBadge, useHistory, useStatement } from "../pages/partners/earnings.js";
 import { Coupons, PartnerLinks } from "../pages/partners/links.js";
 import { describeTerms, statementName } from "../pages/partners/terms.js";
 import { Breakdown } from "../pages/reports/breakdown.js";
@@ -66,7 +66,7 @@ function Statement({ name, month }) {
   const back = { href: href("statements"), label: "Statements" };
   const badge = pages.data && html`<${StatusBadge} statement=${pages.data} />`;
   return html`
-    <${Page} title=${pages.data ? statementName(month, pages.data.time_zone) : "Statement"} back=${back} badge=${badge} actions=${html`<${ExportButtons} partner=${name} month=${month} />`}>
+    <${Page} title=${pages.data ? statementName(month, pages.data.time_zone) : "Statement"} back=${back} badge=${badge} actions=${html`<${ExportStatement} partner=${name} month=${month} />`}>
       <${Loaded} result=${pages}>${(statement) => html`
         <${Owed} statement=${statement} hrefOf=${(other) => href("statements", { month: other })} />
         <${PaymentNotice} statement=${statement} />

@@ -66,9 +66,9 @@ func (s *Service) checkPartner(b *statements.Balance, payee api.Payee, exists bo
 	case payee.Method == "":
 		return reason{"no_details", "No payout details"}
 	case other == nil:
-		return reason{"other_method", "Paid by hand"}
+		return reason{"other_method", "Uses another payout method"}
 	case other != s:
-		return reason{"other_method", "Paid with " + other.Title}
+		return reason{"other_method", "Uses " + other.Title}
 	case sheet.EscapeFormula(payee.Account) != payee.Account: // An escaped address would be someone else's.
 		return reason{"unsafe_address", "A spreadsheet would read the email address as a formula"}
 	}

@@ -8,7 +8,7 @@ import { Badge, Card, Empty, Notice, Stats } from "../../ui/page.js";
 import { Pager, usePages } from "../../ui/paging.js";
 import { Table } from "../../ui/table.js";
 import { Money, Time } from "../../ui/values.js";
-import { describeZone, hasAmount, statementName } from "./terms.js";
+import { describeZone, hasAmount, isNegative, statementName } from "./terms.js";
 
 /** statementPath returns the API path of a partner's statements, or of one of their actions such as "/pay". */
 export const statementPath = (partner, action = "") => `/v1/statements/${encodeURIComponent(partner)}${action}`;
@@ -53,8 +53,8 @@ export function History({ history: { statements, time_zone: zone }, hrefOf }) {
   return html`<${Table} label="Statements" columns=${columns} rows=${statements} rowKey=${({ month }) => month} empty=${empty} />`;
 }
 
-/** ExportButtons save a partner's statement. Without a partner, they save the totals of all partners. */
-export function ExportButtons({ partner, month }) {
+/** ExportStatement saves a partner's statement. Without a partner, it saves the totals of all partners. */
+export function ExportStatement({ partner, month }) {
   const [name, path] = partner ? [`statement-${partner}`, statementPath(partner)] : ["statements", "/v1/statements"];
   return html`<${ExportMenu} action=${(format) => ({ run: () => download(`${name}-${month}.${format}`, path, { month, format }) })} />`;
 }
@@ -63,8 +63,9 @@ export function ExportButtons({ partner, month }) {
 export function PaymentNotice({ statement: { payment } }) {
   if (!payment) return null;
   const what = hasAmount(payment.amount) ? `${money(payment.amount)} marked as paid` : "Closed without a payment";
+  const deducted = isNegative(payment.amount) && " The negative amount was deducted from other months in the same payment.";
   const reference = payment.reference && ` Reference: ${payment.reference}`;
-  return html`<${Notice} tone="good">${what} on ${day(payment.at)}${payment.by && ` by ${payment.by}`}.${reference}<//>`;
+  return html`<${Notice} tone="good">${what} on ${day(payment.at)}${payment.by && ` by ${payment.by}`}.${deducted}${reference}<//>`;
 }
 
 /** Owed says what is owed across all months, if a statement isn't the partner's only open one. hrefOf returns the address of a month. */

@@ -1,5 +1,5 @@
 import { download, get, post } from "../../lib/api.js";
-import { amount, day, money, plural } from "../../lib/format.js";
+import { day, money, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { html, useState } from "../../lib/preact.js";
 import { href, navigate } from "../../lib/router.js";
@@ -25,8 +25,11 @@ const itemColumns = [
 const leftOutColumns = [
   { title: "Partner", cell: (row) => (row.reason === "deleted" ? row.name : partnerLink(row.partner, row.name)) },
   { title: "Reason", phone: "untitled", cell: (row) => row.detail },
-  { title: "Amount", class: "number", phone: "end", cell: (row) => amount(row.amount, row.currency) },
+  { title: "Amount", class: "number", phone: "end", cell: (row) => html`<${Money} amounts=${{ [row.currency]: row.amount }} />` },
 ];
+
+// Partners who use another method need no attention, so they come last.
+const problemsFirst = (rows) => [...rows].sort((a, b) => (a.reason === "other_method") - (b.reason === "other_method"));
 
 function Items({ payout }) {
   const empty = html`<${Empty} title="Nothing is payable with ${services[payout.service]}." />`;
@@ -76,7 +79,7 @@ function NewPayout({ service }) {
         <${Warnings} payout=${payout} />
         <${Items} payout=${payout} />
         ${payout.left_out.length > 0 && html`
-          <${Card} title="Left out" flush><${Table} label="Left out" columns=${leftOutColumns} rows=${payout.left_out} /><//>`}`}
+          <${Card} title="Left out" flush><${Table} label="Left out" columns=${leftOutColumns} rows=${problemsFirst(payout.left_out)} /><//>`}`}
       <//>
     <//>`;
 }

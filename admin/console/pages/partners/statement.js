@@ -6,7 +6,7 @@ import { Button } from "../../ui/button.js";
 import { confirmDialog } from "../../ui/dialog.js";
 import { Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { saleHref } from "../sales/table.js";
-import { Balance, ExportButtons, Lines, Owed, PaymentNotice, statementPath, StatusBadge, useStatement } from "./earnings.js";
+import { Balance, ExportStatement, Lines, Owed, PaymentNotice, statementPath, StatusBadge, useStatement } from "./earnings.js";
 import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
 import { MonthPicker, ReviewReminder } from "./statements.js";
 import { monthName, readMonth } from "./terms.js";
@@ -33,7 +33,7 @@ export default function Statement({ params }) {
   const pay = () => openPayDialog([current], current.total, current.time_zone, reload);
   const actions = html`
     <${Button} href=${href("partner", { name: partner })}>View partner<//>
-    ${month && html`<${ExportButtons} partner=${partner} month=${month} />`}
+    ${month && html`<${ExportStatement} partner=${partner} month=${month} />`}
     ${current?.payment && html`<${Button} onClick=${async () => (await reopen(current)) && reload()}>Reopen<//>`}
     ${current && isPayable(current) && html`<${Button} kind="primary" onClick=${pay}>Mark as paid<//>`}`;
   const badge = pages.data && html`<${StatusBadge} statement=${pages.data} />`;

@@ -7,7 +7,7 @@ import { Button } from "../../ui/button.js";
 import { Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { Money } from "../../ui/values.js";
-import { Balance, ExportButtons, MonthLinks, totalColumns } from "./earnings.js";
+import { Balance, ExportStatement, MonthLinks, totalColumns } from "./earnings.js";
 import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
 import { Payouts, services } from "./payouts.js";
 import { addMonths, currentMonth, describeZone, hasAmount, isNegative, monthName, readMonth } from "./terms.js";
@@ -77,7 +77,7 @@ function Month({ list, month, user, loading, reload }) {
     <//>`;
   return html`
     <${MonthPicker} month=${month} zone=${zone}>
-      <${ExportButtons} month=${month} />
+      <${ExportStatement} month=${month} />
       <${Button} kind="primary" disabled=${payable.length === 0} onClick=${payAll}>Mark all as paid<//>
     <//>
     <${RestoreWarning} statements=${statements} />
