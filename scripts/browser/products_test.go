@@ -27,9 +27,10 @@ func TestSaleThroughProductLinkAppearsUnderItsLabel(t *testing.T) {
 	for _, allow := range []string{"false", "true", "true"} {
 		n.call("POST", "/v1/import/partners?product_links="+allow, "Name,Coupon,Commission,URL\nMia,MIA10,10%,"+shop.url+"/sale\n")
 	}
+	n.call("PUT", "/v1/partners/mia", `{"display_name":"Mia Müller","tags":["mia"],"coupons":["MIA10"],"commission":{"percent":"10"}}`)
 	p := openPage(t)
 	p.signInAs(n, n.createToken(`{"partner":"mia","scopes":["links:read","reports:read"]}`))
-	p.waitText("Hats & <b>Friends</b>", "We pay on the 5th.")
+	p.waitText("Hats & <b>Friends</b>", "Mia Müller", "We pay on the 5th.")
 	p.click("Get your links")
 
 	host, prefix := strings.TrimPrefix(shop.url, "http://"), n.visitor+"/mia/"
