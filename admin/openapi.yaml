@@ -741,12 +741,13 @@ paths:
         coupon or a destination URL or both. `Mia Berg` becomes the partner `mia-berg`, with the link
         `mia-berg`, which has that tag and passes on the click ID. If a row is invalid, nothing is
         created and the status is 422; a dry run lists all such rows. A row is invalid if other links
-        already have its name as a tag. Existing partners and links are never changed, so an import can be
+        already have its name as a tag. Existing links are never changed, and existing partners only get their
+        row's email address, payout details and note, and a display name if they have none. So an import can be
         repeated. If no column has the names, the 400 `bad-file`
         lists the columns in `header`.
       parameters:
         - {name: dry_run, in: query, description: Show what would happen without creating anything, schema: {type: boolean, default: false}}
-        - {name: column, in: query, description: 'A field and the name of its column, as name=Handle: name, coupon, commission, target, slug, email or hold_days. Repeatable', schema: {type: array, items: {type: string}}}
+        - {name: column, in: query, description: 'A field and the name of its column, as name=Handle: name, coupon, commission, target, slug, email, hold_days, note, paypal, wise, payout_method, payout_details or account_holder. Repeatable', schema: {type: array, items: {type: string}}}
         - {name: skip_column, in: query, description: Name of a column that is not to be read. Repeatable, schema: {type: array, items: {type: string}}}
         - {name: commission, in: query, description: 'Commission for the rows that have none, such as `10%` or `5.00 USD`', schema: {type: string}}
         - {name: target, in: query, description: Destination URL for the rows that have none, schema: {type: string}}
@@ -770,6 +771,7 @@ paths:
                 properties:
                   created: {type: integer, description: Rows whose partner or link is new}
                   unchanged: {type: integer, description: Rows whose partner and link already exist}
+                  updated: {type: integer, description: Rows that change the details of an existing partner; absent if there are none}
                   rejected: {type: integer}
                   partners:
                     type: array
@@ -782,7 +784,10 @@ paths:
                         line: {type: integer}
                         name: {type: string, description: Also the tag of the link}
                         label: {type: string, description: The name as the file spells it}
-                        email: {type: string, description: 'The row''s email address, for sending the invitation. It is not stored'}
+                        email: {type: string, description: The row's email address}
+                        payout: {$ref: '#/components/schemas/PayoutDetails'}
+                        note: {type: string}
+                        updated: {type: boolean}
                         coupons: {type: array, items: {type: string}}
                         commission: {oneOf: [{$ref: '#/components/schemas/CommissionTerms'}, {type: 'null'}]}
                         slug: {type: string, description: Empty if the partner gets no link}
@@ -5258,13 +5263,13 @@ components:
         review: {type: string, enum: ['', pending, approved, rejected], description: Empty unless the sale is or was held for review}
         review_reasons:
           type: array
-          items: {type: string, enum: [invalid_click, late_partner, click_lost, unknown_edits, before_connection, not_refunded, same_number]}
+          items: {type: string, enum: [invalid_click, late_partner, click_lost, unknown_edits, before_connection, not_refunded, same_number, self_referral]}
           description: |
             Empty for the token of a partner.
             Why a commission for the conversion needs or needed a review: the click was invalid; its link or coupon had no partner
             then; no node has the click any more; the link or the partners may have been different at the click; the order
             is older than its store's connection; the order was canceled without a refund; a sale with its number but
-            another amount was added by hand.
+            another amount was added by hand; the buyer gave the partner's own email address.
         notices: {type: array, items: {type: string}, description: 'Only in the response to adding a sale that is a store''s order'}
         reviewed_by: {type: string}
         reviewed_at: {type: string, format: date-time}

@@ -4,6 +4,8 @@ package node_test
 
 import (
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -88,4 +90,34 @@ func TestPartnerDetailsLastAsLongAsThePartner(t *testing.T) {
 	a.Call(204, "DELETE", "/v1/partners/li", "")
 	undoLatest(a, 200)
 	check(a, "undoing the deletion", partners.Person{DisplayName: "李娜"})
+}
+
+func TestImportUpdatesPartnerDetails(t *testing.T) {
+	t.Parallel()
+	a := turnout.Start(t)
+	const file = "Name,Coupon,URL,E-mail,PayPal,Wise,Notes,Followers\n李娜,LINA10,,li@x.example,pay@x.example,,VIP,9\n" +
+		"Ольга,,https://x.example/,,,olga@x.example,,9\nMia Müller,MIA,,,,,,9\n"
+	for _, step := range []struct{ file, want string }{
+		{file, `"skipped_columns":["Followers"]`},
+		{file, `"created":0,"unchanged":3,"rejected"`},
+		{strings.Replace(file, "olga@", "olga2@", 1), `"created":0,"unchanged":2,"updated":1`},
+		{"Name,Payment method,Payment details\n李娜,Wise,new@x.example\n", "replaces the payout details of 李娜"},
+	} {
+		if got := a.Call(200, "POST", "/v1/import/partners", step.file); !strings.Contains(got, step.want) {
+			t.Errorf("importing\n%sreturned %s, want %s", step.file, got, step.want)
+		}
+	}
+	path := filepath.Join(t.TempDir(), "invalid.csv")
+	if err := os.WriteFile(path, []byte("Name,Coupon,PayPal,Wise\n王芳,LINA10,w@x.example,\nA,A,paypal.me/a,\nB,B,b@x.example,b@x.example\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	turnout.Run(t, append([]string{"import", "partners", path}, a.Flags()...)...).Want(t, exitFailure, "already exists as", "not one email address", "several ways to pay")
+	got := personOf(a, "lina10")
+	want := partners.Person{
+		DisplayName: "李娜", Email: "li@x.example", Note: "VIP", Payout: &partners.Payout{Method: "wise", Email: "new@x.example"},
+		PayoutSetAt: got.PayoutSetAt, PayoutReplaced: true,
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("details (-want +got):\n%s", diff)
+	}
 }

@@ -133,7 +133,8 @@ func (n *Node) openLedger() error {
 func (n *Node) openStores() (err error) {
 	n.storeEvents, err = storefront.Open(storefront.Options{
 		Path: n.dir.File("store-events.db"), NodeID: n.id, Orders: stores.Of(n.store), CouponOwner: partners.Of(n.store).CouponOwner, Clicks: n.postbackHandler,
-		Attribute: n.ledgerKeeper.AttributeOrders, Decrypt: n.secrets.FetchAndDecryptSecret,
+		PartnersWithAddress: partners.Of(n.store).WithAddress,
+		Attribute:           n.ledgerKeeper.AttributeOrders, Decrypt: n.secrets.FetchAndDecryptSecret,
 		LogOffset: func() uint64 { return uint64(n.clicks.Durable()) }, Logger: n.logger.With("component", "stores"),
 	})
 	if err == nil {

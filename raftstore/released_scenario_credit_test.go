@@ -11,6 +11,7 @@ import (
 	"turnout/internal/record"
 	"turnout/raftstore/state/history"
 	"turnout/sales/state/conversions"
+	"turnout/sales/state/partners"
 	"turnout/sales/state/statements"
 	"turnout/sales/state/stores"
 )
@@ -19,6 +20,9 @@ import (
 func (c *scenario) describeMoney(u *stores.Update) {
 	u.Part = u.Order != "" && c.rnd.IntN(30) == 0
 	if u.Snapshot.Status != 0 {
+		if len(c.orders)%4 == 0 {
+			u.BoughtBy = "leo mia"
+		}
 		u.Snapshot.Details = stores.Details{
 			Stage: pick(c.rnd, stores.Awaiting, stores.Unpaid, stores.Promised, stores.Unsettled, stores.Settled, stores.Settled, stores.Settled),
 			Due:   pick[money.Amount](c.rnd, "", "0", "0", "60.00"), Refunded: pick[money.Amount](c.rnd, "", "", "30.00"),
@@ -71,6 +75,11 @@ func (c *scenario) laterOperations() {
 	check(statements.Of(c.s).UseTimeZone(c.ctx, time.FixedZone("Pacific/Kiritimati", 14*60*60)))
 	c.payout(statements.PayoutCanceled)
 	c.payout(statements.PayoutPaid)
+	for _, method := range []string{partners.PayPal, partners.Wise} {
+		check(c.putPartner("li", func(p *partners.Partner) {
+			p.Person = partners.Person{DisplayName: "李娜", Email: "li@x.example", Note: "VIP", Payout: &partners.Payout{Method: method, Email: "li@x.example"}}
+		}))
+	}
 	check(c.s.RecordDownload(c.ctx, history.Author{Name: "ann", How: history.Console}, "turnout.backup"))
 	h := conversions.History{Carryovers: []conversions.Carryover{{
 		Time: c.now().Add(-day), Link: 5, Sales: 1, Revenue: map[string]money.Decimal{"USD": money.Amount("20.00").Decimal()},

@@ -21,11 +21,13 @@ func importPartnersCommand() *cobra.Command {
 		Short: "Create partners and their links from a spreadsheet",
 		Long: `Create partners and their links from a CSV file or Excel workbook, or - for standard input.
 
-A row has a name, and a coupon or a destination URL or both. It can also have a commission, such as 10% or 5.00 USD, a slug
-and hold days. "Mia Berg" becomes the partner mia-berg, with the link /mia-berg, which has that tag and passes on the click ID.
+A row has a name, and a coupon or a destination URL or both. It can also have a commission, such as 10% or 5.00 USD, a slug,
+hold days, an email address, a PayPal or Wise address or other payout details, and a note.
+"Mia Berg" becomes the partner mia-berg, with the link /mia-berg, which has that tag and passes on the click ID.
 
 If a row is invalid, nothing is created. That includes a name that other links already have as a tag, because the partner
-would earn on them. Existing partners and links are never changed, so you can add rows to a file and import it again.`,
+would earn on them. You can import a file again: existing partners get their rows' email addresses, payout details and notes,
+and their terms and links are never changed.`,
 		Example: `  turnout import partners influencers.xlsx --dry-run
   turnout import partners names.csv --column name=Handle --commission 10% --target https://store.example/`,
 		Args: client.OneFile,
@@ -40,7 +42,7 @@ would earn on them. Existing partners and links are never changed, so you can ad
 	}
 	o.Register(cmd)
 	params.Bool("dry-run", false, "create nothing, only show what would happen")
-	params.StringArray("column", nil, "a field and the name of its column, as `name=Handle`: name, coupon, commission, target, slug, email or hold_days")
+	params.StringArray("column", nil, "a field and the name of its column, as `name=Handle`: name, coupon, commission, target, slug, email, hold_days, note, paypal, wise, payout_method, payout_details or account_holder")
 	params.StringArray("skip-column", nil, "`name` of a column that is not to be read; repeatable")
 	params.String("commission", "", "`rate` for the rows that have none, such as 10% or '5.00 USD'")
 	params.String("target", "", "destination `URL` for the rows that have none")
@@ -73,6 +75,7 @@ func printPartnerImport(cmd *cobra.Command, name string, result *api.PartnerImpo
 		cell := func(text string) string { return client.Printable(cmp.Or(text, "-")) }
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", p.Name, cell(strings.Join(p.Coupons, ",")), rate, cell(p.Slug), cell(p.Target))
 	}
-	fmt.Fprintf(w, "%s%d created, %d unchanged\n", choose(dryRun, "nothing was created; it would be: ", ""), result.Created, result.Unchanged)
+	updated := choose(result.Updated > 0, fmt.Sprintf("%d updated, ", result.Updated), "")
+	fmt.Fprintf(w, "%s%d created, %s%d unchanged\n", choose(dryRun, "nothing was created; it would be: ", ""), result.Created, updated, result.Unchanged)
 	return w.Flush()
 }

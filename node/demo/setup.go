@@ -28,9 +28,12 @@ var setUpCalls = []call{
 	{"PATCH /v1/settings", `{"alerts":{"mute":["TurnoutClicksUnsynced","TurnoutDiskNearlyFull","TurnoutOverloaded"]}}`},
 	{"PUT /v1/domains/go.shop.example", `{"default_target":"https://shop.example/"}`},
 	{"PUT /v1/stores/" + storeName, `{"kind":"shopify","secret":"` + storeSecret + `"}`},
-	{"PUT /v1/partners/sandal-fan", `{"links":["creators/sandal-fan","sandal-fan/*"],"coupons":["SANDALFAN10"],"commission":{"percent":"12"}}`},
-	{"PUT /v1/partners/beach-blog", `{"links":["creators/beach-blog"],"coupons":["BEACH15"],"commission":{"percent":"10","hold_days":7}}`},
-	{"PUT /v1/partners/travel-podcast", `{"tags":["podcast"],"commission":{"amount":"5.00"}}`},
+	{"PUT /v1/partners/sandal-fan", `{"links":["creators/sandal-fan","sandal-fan/*"],"coupons":["SANDALFAN10"],"commission":{"percent":"12"},
+		"display_name":"Mia Müller","email":"mia@sandal-fan.example","payout":{"method":"paypal","email":"mia@sandal-fan.example"},"note":"Posts on Fridays."}`},
+	{"PUT /v1/partners/beach-blog", `{"links":["creators/beach-blog"],"coupons":["BEACH15"],"commission":{"percent":"10","hold_days":7},
+		"display_name":"李娜","email":"li@beach-blog.example","payout":{"method":"wise","email":"li@beach-blog.example","holder":"Li Na"}}`},
+	{"PUT /v1/partners/travel-podcast", `{"tags":["podcast"],"commission":{"amount":"5.00"},
+		"display_name":"The Travel Podcast","email":"hello@podcast.example","payout":{"method":"paypal","email":"billing@podcast.example"}}`},
 	{"POST /v1/tokens", `{"name":"ad-agency","scopes":["links:read","reports:read"],"tags":["summer"]}`},
 }
 

@@ -50,7 +50,9 @@ type Options struct {
 	Orders Orders
 	// CouponOwner does what partners.Partners.CouponOwner does.
 	CouponOwner func(code string, at time.Time) (string, error)
-	Clicks      Clicks
+	// PartnersWithAddress does what partners.Partners.WithAddress does.
+	PartnersWithAddress func(addresses []string) []string
+	Clicks              Clicks
 	// Attribute looks up the clicks of conversions. A click that is not found has a zero result.
 	Attribute conversions.Attributor
 	// Decrypt decrypts a store's secret. It may have to fetch the key from another node.
@@ -218,7 +220,7 @@ func (r *Receiver) secretOf(store *stores.Store) (string, error) {
 // accept parses and stores a verified event. An event that cannot be read gets the status 200 too,
 // because stores disable a webhook that keeps failing.
 func (r *Receiver) accept(req *storeformat.Request, format *storeformat.Format) redirect.StoreResponse {
-	it := parseItem(req, format)
+	it := r.parseItem(req, format)
 	booked, err := r.inbox.add(it)
 	if err != nil {
 		if !errors.Is(err, errInboxFull) {
@@ -240,8 +242,9 @@ func (r *Receiver) accept(req *storeformat.Request, format *storeformat.Format) 
 	return redirect.StoreResponse{Status: 200, Verified: true, Outcome: e.Outcome, Reason: e.Reason}
 }
 
-// parseItem returns the item for a verified event.
-func parseItem(req *storeformat.Request, format *storeformat.Format) *item {
+// parseItem returns the item for a verified event. Of the buyer's email address, it keeps only which partners have it.
+func (r *Receiver) parseItem(req *storeformat.Request, format *storeformat.Format) *item {
+	req.PartnersWithAddress = r.PartnersWithAddress
 	parsed, err := format.Parse(req)
 	it := &item{Event: api.StoreEvent{
 		Time: req.Received, Store: req.Store, Type: parsed.Type, EventID: parsed.ID, Order: parsed.Order,

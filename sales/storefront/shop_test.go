@@ -59,6 +59,7 @@ func newShop(t *testing.T, kind string, coupons map[string]string) *shop {
 	}
 	s.booker.Receiver = &Receiver{Options: Options{
 		Orders: stores.Of(s), CouponOwner: partners.Of(s).CouponOwner, Clicks: s, Attribute: s.attribute, LogOffset: func() uint64 { return 0 },
+		PartnersWithAddress: partners.Of(s).WithAddress,
 	}}
 	return s
 }
@@ -131,7 +132,7 @@ func (s *shop) parse(topic string, body []byte) *item {
 		}
 		return ""
 	}
-	it := parseItem(&storeformat.Request{Store: "shop", Header: header, Body: body, Received: s.now}, storeformat.Of(s.kind))
+	it := s.booker.parseItem(&storeformat.Request{Store: "shop", Header: header, Body: body, Received: s.now}, storeformat.Of(s.kind))
 	if it.Event.Outcome == api.StoreEventInvalid {
 		s.t.Fatalf("%s is invalid: %s\n%s", topic, it.Event.Reason, body)
 	}

@@ -85,7 +85,7 @@ func TestDemo(t *testing.T) {
 	p := openPage(t)
 	p.useEveningZone() // Today's chart is then nearly full.
 	p.do(chromedp.Navigate(console))
-	p.waitText(demoNotice, "summer/sandals", "instagram.com", "sandal-fan", "Compared with", "All systems normal")
+	p.waitText(demoNotice, "summer/sandals", "instagram.com", "Mia Müller", "Compared with", "All systems normal")
 	p.checkAccessibility("overview")
 	p.takePicture("console-dark", "dark")
 	p.takePicture("console-light", "light")
@@ -97,7 +97,7 @@ func TestDemo(t *testing.T) {
 	for address, text := range map[string]string{
 		"links": "autumn/preview", "clicks": "summer/", "sales?since=7d": "EUR", "postbacks": "A-1000", "store?name=shop": "Credited to the click",
 		"costs": "sandals-reels", "partners": "BEACH15", "changes": "old-catalogue", "bans": "203.0.113.77",
-		"statements?month=" + time.Now().AddDate(0, 0, -40).Format("2006-01"): "travel-podcast",
+		"statements?month=" + time.Now().AddDate(0, 0, -40).Format("2006-01"): "The Travel Podcast",
 	} {
 		p.visit(address, text, demoNotice)
 		name, _, _ := strings.Cut(address, "?")

@@ -54,7 +54,7 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 	n.waitForCommissions("49.50")
 	p.click("Sales")
 	p.wantColumn("Sales", "Revenue", "100.00 USD", "49.99 USD", "150.00 USD 200.00 USD")
-	p.wantColumn("Sales", "Partner", "creator-20", "creator-02", "creator-01")
+	p.wantColumn("Sales", "Partner", "Creator 20", "Creator 02", "Creator 01")
 	p.click("Partners")
 	if rows := p.table("Partners"); len(rows) != 20 || rows[0]["Revenue"] != "150.00 USD" || rows[19]["Commission"] != "29.00 USD" {
 		t.Errorf("the partners are %q", rows)
@@ -88,11 +88,11 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 	// They check a statement, and mark the month as paid.
 	p.click("Statements")
 	p.wantTerms(map[string]string{"Payable": "49.50 USD", "Held": "–", "Not paid yet": monthName(0)})
-	if got := p.table("Statements")[2]["Partner"]; got != "creator-20" {
+	if got := p.table("Statements")[2]["Partner"]; got != "Creator 20" {
 		t.Errorf("the third statement belongs to %s, want the partners with sales first", got)
 	}
 	p.checkAccessibility("statements")
-	p.click("creator-01")
+	p.click("Creator 01")
 	p.wantColumn("Sales and refunds", "Order", "#1001", "#1001")
 	p.wantColumn("Sales and refunds", "Commission", "20.00 USD", "-5.00 USD")
 	p.click("Statements")
@@ -149,7 +149,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	n.waitForTotals(3, 3)
 
 	manager.click("Partners")
-	manager.click("mia")
+	manager.click("Mia")
 	manager.click("Set public address")
 	manager.fill("Public address", "go.example")
 	manager.click("Save")

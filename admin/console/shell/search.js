@@ -3,6 +3,7 @@ import { searchTextOf } from "../lib/address.js";
 import { get } from "../lib/api.js";
 import { amount, linkName } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
+import { loadPartners, partnerLabel } from "../lib/partner-names.js";
 import { html, useLayoutEffect, useState } from "../lib/preact.js";
 import { href, linkHref } from "../lib/router.js";
 import { useSettled } from "../lib/typing.js";
@@ -25,7 +26,7 @@ function findPages(text, user) {
 
 function findPartners(text, partners) {
   const matches = ({ name, settings }) => [name, settings.display_name ?? "", ...(settings.coupons ?? [])].some((word) => fold(word).includes(fold(text)));
-  return partners.filter(matches).slice(0, maxOfKind).map(({ name, settings }) => [href("partner", { name }), settings.display_name || name, "Partner"]);
+  return partners.filter(matches).slice(0, maxOfKind).map(({ name }) => [href("partner", { name }), partnerLabel(name), "Partner"]);
 }
 
 async function findSales(text, signal) {
@@ -43,7 +44,7 @@ function SearchDialog({ user, close }) {
   const [typed, setTyped] = useState("");
   const text = useSettled(typed);
   const [hasLinks, hasPartners, hasSales] = [pages.link, pages.partner, pages.sale].map((page) => mayOpen(page, user));
-  const partners = useLoad(async (signal) => (hasPartners ? (await get("/v1/partners", {}, { signal })).partners : []));
+  const partners = useLoad(async (signal) => (hasPartners ? (await loadPartners(signal)).partners : []));
   const sales = useLoad(async (signal) => ({ text, options: text && hasSales ? await findSales(text, signal) : [] }), [text]);
   const links = useLoad(async (signal) => ({ text, options: text && hasLinks ? await findLinks(searchTextOf(text, user), signal) : [] }), [text]);
   const results = [partners, sales, links];

@@ -1,5 +1,6 @@
 import { Problem } from "../lib/api.js";
 import { pendingLoads, useLoad } from "../lib/load.js";
+import { useDisplayNames } from "../lib/partner-names.js";
 import { html, useLayoutEffect, useRef, useState } from "../lib/preact.js";
 import { href, manualHref, navigate, route } from "../lib/router.js";
 import { formerNames, mayOpen, pages } from "../pages.js";
@@ -54,6 +55,7 @@ export function Shell({ user }) {
   const main = useRef();
   const discards = useUnsavedGuard();
   useHealthPolling(user);
+  useDisplayNames(user);
 
   useLayoutEffect(() => {
     const first = Object.keys(pages).find((other) => pages[other].group && mayOpen(pages[other], user));

@@ -2,6 +2,7 @@
 import { get, linkPath } from "../lib/api.js";
 import { linkName, plural } from "../lib/format.js";
 import { useLoad } from "../lib/load.js";
+import { loadPartners, partnerLabel } from "../lib/partner-names.js";
 import { html, useState } from "../lib/preact.js";
 import { useSettled } from "../lib/typing.js";
 import { Dialog, openDialog } from "./dialog.js";
@@ -20,9 +21,9 @@ export async function searchLinks(text, signal) {
 const lists = {
   partner: {
     async load(text, signal) {
-      const { partners } = await get("/v1/partners", {}, { signal });
+      const { partners } = await loadPartners(signal);
       return partners.map(({ name, settings }) => ({
-        label: name, keywords: settings.coupons?.join(", "), params: { partner: name },
+        label: partnerLabel(name), keywords: settings.coupons?.join(", "), params: { partner: name },
       }));
     },
   },

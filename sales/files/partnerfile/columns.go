@@ -18,13 +18,20 @@ import (
 
 // columnNames lists the usual names of each field's column, best first.
 var columnNames = map[string]sheet.Words{
-	"name":       sheet.NewWords("partner,partner name,influencer,influencer name,name,creator,creator name,affiliate,affiliate name,full name,handle,username,nom,nombre"),
+	"name":       sheet.NewWords("partner,partner name,influencer,influencer name,name,creator,creator name,affiliate,affiliate name,full name,display name,handle,username,nom,nombre"),
 	"coupon":     sheet.NewWords("coupon,coupons,coupon code,discount code,promo code,promotion code,voucher,voucher code,code,gutschein,gutscheincode,rabattcode,code promo,cupón"),
 	"commission": sheet.NewWords("commission,commission rate,commission percent,rate,provision,comisión"),
 	"target":     sheet.NewWords("destination url,destination,target,target url,landing page,landing page url,product url,long url,url,link,ziel,ziel url"),
 	"slug":       sheet.NewWords("slug,short link,keyword,alias"),
 	"email":      sheet.NewWords("email,email address,mail,contact email,courriel,correo"),
 	"hold_days":  sheet.NewWords("hold days,holding period,holding period days"),
+	"note":       sheet.NewWords("note,notes,comment,comments,remarks,notiz,bemerkung,notas"),
+
+	"paypal":         sheet.NewWords("paypal,paypal email,paypal email address,paypal address,paypal account,paypal konto,paypal adresse"),
+	"wise":           sheet.NewWords("wise,wise email,wise email address,wise address,wise account,transferwise"),
+	"payout_method":  sheet.NewWords("payout method,payment method,zahlungsart"),
+	"payout_details": sheet.NewWords("payout details,payment details,payout email,payment email,payment info,bank details,bank account,iban,bankverbindung"),
+	"account_holder": sheet.NewWords("account holder,account holder name,beneficiary,payee,kontoinhaber"),
 }
 
 // firstNames and lastNames are the names of the columns that together replace one for the whole name.

@@ -1,11 +1,12 @@
 // Package partnerfile imports a table of influencers. Each row becomes a partner, and a link that has
 // the partner's name as its tag and passes on the click ID.
 //
-// An import never changes an existing partner or link. It skips those that match their row, so an
-// import that was interrupted can be repeated.
+// Of an existing partner, an import changes only the [partners.Person], and it never changes a link. It skips
+// what matches its row, so an import that was interrupted can be repeated.
 package partnerfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,6 +66,7 @@ type Plan struct {
 	// owners maps the names, coupons and slugs of the rows so far, in lower case, to their lines.
 	owners      map[[2]string]int
 	newPartners []partners.Entry
+	updates     []partners.Entry // with the revisions that they replace
 	newLinks    []*link.Link
 }
 
@@ -104,7 +106,9 @@ func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o 
 			return nil, &textfile.FormatError{Line: line, Problem: fmt.Sprintf("the file has more than %d partners, which is the maximum", partners.MaxPartners)}
 		}
 		v, err := t.parseRow(row, &o, currency)
-		if v.Line = line; err == nil {
+		v.Line = line
+		// An invalid row is identified too, so that its conflicts with later rows are reported at once.
+		if err = cmp.Or(err, p.identify(&v)); err == nil {
 			err = p.add(v)
 		}
 		if err != nil {
@@ -127,19 +131,35 @@ func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o 
 	return p, nil
 }
 
+// identify sets the name and the default slug of v, and claims them.
+func (p *Plan) identify(v *api.ImportedPartner) (err error) {
+	if v.Label != "" {
+		v.Name, err = p.nameOf(v)
+	}
+	if v.Target != "" {
+		v.Slug = cmp.Or(v.Slug, v.Name)
+	}
+	return cmp.Or(err, p.claim(v))
+}
+
 // add checks a row and adds it to the plan.
 func (p *Plan) add(v api.ImportedPartner) error {
+	_, exists := p.existing[v.Name]
+	onlyDetails := exists && v.Target+v.Slug == "" && len(v.Coupons) == 0 && v.Commission == nil
+	if v.Target == "" && !onlyDetails && (len(v.Coupons) == 0 || v.Slug != "") {
+		return errors.New("the row has no destination URL; only a partner with a coupon and no slug can do without one")
+	}
 	partner := partners.Default()
+	partner.Person = partners.Person{Email: v.Email, Payout: v.Payout, Note: v.Note}
+	if v.Label != v.Name {
+		partner.DisplayName = v.Label
+	}
 	partner.Tags, partner.Coupons, partner.Commission = []string{v.Name}, v.Coupons, v.Commission
 	if err := partner.Validate(); err != nil {
 		return err
 	}
 	v.Coupons, v.Commission = append([]string{}, partner.Coupons...), partner.Commission
-	if err := p.claim(&v); err != nil {
-		return err
-	}
-	isNew, err := p.checkPartner(v.Name, &partner)
-	if err != nil {
+	if err := p.checkPartner(v.Name, &partner); err != nil && !onlyDetails {
 		return err
 	}
 	l, err := p.newLink(&v)
@@ -156,12 +176,18 @@ func (p *Plan) add(v api.ImportedPartner) error {
 	if shop != nil {
 		p.newLinks = append(p.newLinks, shop)
 	}
-	if isNew {
+	if exists {
+		p.planUpdate(&v, partner.Person)
+	} else {
 		p.newPartners = append(p.newPartners, partners.Entry{Name: v.Name, Value: partner})
 	}
-	if v.Unchanged = !isNew && l == nil && shop == nil; v.Unchanged {
+	switch {
+	case v.Updated:
+		p.Updated++
+	case exists && l == nil && shop == nil:
+		v.Unchanged = true
 		p.Unchanged++
-	} else {
+	default:
 		p.Created++
 	}
 	p.Partners = append(p.Partners, v)
@@ -169,47 +195,50 @@ func (p *Plan) add(v api.ImportedPartner) error {
 }
 
 // claim returns an error if an earlier row has the name, the slug or a coupon of v.
-func (p *Plan) claim(v *api.ImportedPartner) error {
+func (p *Plan) claim(v *api.ImportedPartner) (err error) {
 	claims := [][2]string{{"name", v.Name}, {"slug", v.Slug}}
 	for _, code := range v.Coupons {
-		claims = append(claims, [2]string{"coupon", code})
+		claims = append(claims, [2]string{"coupon", strings.TrimSpace(code)})
 	}
 	for _, c := range claims {
 		key := [2]string{c[0], strings.ToLower(c[1])}
-		if line, taken := p.owners[key]; taken && c[1] != "" {
-			return fmt.Errorf("the %s %q is also in line %d", c[0], api.Clip(c[1]), line)
+		if line, taken := p.owners[key]; !taken {
+			p.owners[key] = v.Line
+		} else if c[1] != "" && line != v.Line && err == nil {
+			err = fmt.Errorf("the %s %q is also in line %d", c[0], api.Clip(c[1]), line)
 		}
-		p.owners[key] = v.Line
 	}
-	return nil
+	return err
 }
 
-// checkPartner reports whether a partner has to be created. It fails if it conflicts with an existing one.
-func (p *Plan) checkPartner(name string, partner *partners.Partner) (isNew bool, err error) {
+// checkPartner returns an error if a partner conflicts with an existing one.
+func (p *Plan) checkPartner(name string, partner *partners.Partner) error {
 	if e, exists := p.existing[name]; exists {
 		old := &e.Value
 		if !slices.Contains(old.Tags, name) || !slices.Equal(old.Coupons, partner.Coupons) || !reflect.DeepEqual(old.Terms(), partner.Commission) {
-			return false, advice.Newf("the partner %s already exists with other tags, coupons or terms; remove this row, or choose another name", name).WithCode(advice.NameTaken)
+			return advice.Newf("the partner %s already exists with other tags, coupons or terms; remove this row, or choose another name", name).WithCode(advice.NameTaken)
 		}
-		return false, nil
+		return nil
 	}
 	for other, e := range p.existing {
 		if strings.EqualFold(other, name) {
-			return false, advice.Newf("the partner %s already exists; remove this row, or choose another name", other).WithCode(advice.NameTaken)
+			return advice.Newf("the partner %s already exists; remove this row, or choose another name", other).WithCode(advice.NameTaken)
 		}
 		if slices.Contains(e.Value.Tags, name) {
-			return false, advice.Newf("the links with the tag %s already belong to the partner %s; choose another name", name, other).WithCode(advice.NameTaken)
+			return advice.Newf("the links with the tag %s already belong to the partner %s; choose another name", name, other).WithCode(advice.NameTaken)
 		}
 	}
 	for _, code := range partner.Coupons {
 		if other, taken := partners.ByCoupon(p.existing, code); taken {
-			return false, fmt.Errorf("the coupon %q already belongs to the partner %s", api.Clip(code), other)
+			err := advice.Newf("the coupon %q already belongs to the partner %s", api.Clip(code), other)
+			err.Field = "coupon"
+			return err
 		}
 	}
 	if len(p.existing)+len(p.newPartners) >= partners.MaxPartners {
-		return false, fmt.Errorf("there would be more than %d partners, which is the maximum", partners.MaxPartners)
+		return fmt.Errorf("there would be more than %d partners, which is the maximum", partners.MaxPartners)
 	}
-	return true, nil
+	return nil
 }
 
 // checkTaggedLinks rejects each row whose new partner would get existing links, because they have its name as a tag.
@@ -288,15 +317,13 @@ func (p *Plan) newLink(v *api.ImportedPartner) (*link.Link, error) {
 	return nil, nil
 }
 
-// Apply creates the partners and then their links, so that no click precedes its partner. It returns the
+// Apply writes the partners and then their links, so that no click precedes its partner. It returns the
 // index of the last write. After an error, the earlier writes remain. In the history, the links are one
 // change by author, and each partner is a change of its own.
 func (p *Plan) Apply(ctx context.Context, author history.Author) (index uint64, err error) {
 	absent := raftstore.Precondition{IfAbsent: true}
-	for _, e := range p.newPartners {
-		if _, index, err = p.partners.PutPartner(ctx, e.Name, e.Value, absent); err != nil {
-			return 0, fmt.Errorf("create the partner %s: %w", e.Name, err)
-		}
+	if index, err = p.writePartners(ctx); err != nil {
+		return 0, err
 	}
 	if len(p.newLinks) == 0 {
 		return index, nil
@@ -312,6 +339,27 @@ func (p *Plan) Apply(ctx context.Context, author history.Author) (index uint64, 
 			return 0, fmt.Errorf("create the link %s: %w", l.Slug, err)
 		}
 		index = r.Index
+	}
+	return index, nil
+}
+
+// writePartners creates and updates the partners. During a rolling upgrade, it leaves out their details, and adds a notice.
+func (p *Plan) writePartners(ctx context.Context) (index uint64, err error) {
+	incomplete := api.Notice{Line: 1, Notice: "display names, email addresses, payout details and notes weren't saved; import the file again when all nodes are upgraded"}
+	for _, e := range slices.Concat(p.newPartners, p.updates) {
+		unchanged := raftstore.Precondition{IfAbsent: e.Revision == 0, IfRevision: e.Revision}
+		_, index, err = p.partners.PutPartner(ctx, e.Name, e.Value, unchanged)
+		if errors.Is(err, raftstore.ErrUpgrade) {
+			incomplete.Times++
+			e.Value.Person = p.existing[e.Name].Value.Person
+			_, index, err = p.partners.PutPartner(ctx, e.Name, e.Value, unchanged)
+		}
+		if err != nil {
+			return 0, fmt.Errorf("save the partner %s: %w", e.Name, err)
+		}
+	}
+	if incomplete.Times > 0 {
+		p.Notices = append(p.Notices, incomplete)
 	}
 	return index, nil
 }

@@ -90,11 +90,11 @@ func TestRead(t *testing.T) {
 		},
 		"workbook": {file: workbook.String(), want: []string{"2 mia [MIA] 12.5%  "}},
 		"invalid": {
-			file: "name,coupon,commission,url\nmia,A,10%,\nMIA,B,10%,\nb,a,10%,\nc,old10,10%,\nd,D,10,\ne,E,110%,\nf,,10%,\n美亚,G,,\n" +
+			file: "name,coupon,commission,url\nmia,A,10%,\nMIA,B,10%,\nb,a,10%,\nc,old10,10%,\nd,D,10,\ne,E,110%,\nf,,10%,\n美亚,D,,\n" +
 				"old,H,,\ntaken,I,,\nshop,J,,https://store.example/\nk,K,,javascript:alert(1)\nl,L,\"1,234 USD\",\n",
 			want: []string{
 				"2 mia [A] 10%  ", `3 the name "mia" is also in line 2`, `4 the coupon "a" is also in line 2`, `5 the coupon "old10" already belongs`,
-				`6 the commission "10" is unclear`, `7 the commission "110" is not a percentage`, "8 the row has no destination", `9 the name "美亚" can't`,
+				`6 the commission "10" is unclear`, `7 the commission "110" is not a percentage`, "8 the row has no destination", `9 the name "d" is also in line 6`,
 				"10 the partner old already exists", "11 the links with the tag taken", "12 the link /shop already exists", "13 target:", `14 the commission "1,234 USD"`,
 			},
 		},

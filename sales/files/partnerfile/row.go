@@ -52,11 +52,10 @@ func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.Imp
 	if t.lastName >= 0 && !row.Cells[t.lastName].IsEmpty() {
 		v.Label = strings.TrimSpace(v.Label + " " + row.Cells[t.lastName].Text)
 	}
-	if v.Name, err = partnerName(v.Label); err != nil {
-		return v, err
-	}
-	v.Email = strings.TrimSpace(t.cell(row, "email").Text)
 	v.Coupons = strings.FieldsFunc(coupons, func(r rune) bool { return r == ',' || r == ';' || r == '\n' })
+	if v.Label = strings.Join(strings.Fields(v.Label), " "); v.Label == "" {
+		return v, errors.New("the name is missing")
+	}
 	if v.Commission, err = t.parseTerms(row, o, currency); err != nil {
 		return v, err
 	}
@@ -64,13 +63,11 @@ func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.Imp
 	if err != nil {
 		return v, advice.InField("target", err)
 	}
-	switch target = cmp.Or(target, strings.TrimSpace(o.Target)); {
-	case target != "":
-		v.Slug, v.Target = cmp.Or(strings.TrimPrefix(v.Slug, "/"), v.Name), withClickID(target)
-	case len(v.Coupons) == 0 || v.Slug != "":
-		return v, errors.New("the row has no destination URL; only a partner with a coupon and no slug can do without one")
+	if target = cmp.Or(target, strings.TrimSpace(o.Target)); target != "" {
+		v.Slug, v.Target = strings.TrimPrefix(v.Slug, "/"), withClickID(target)
 	}
-	return v, nil
+	err = t.parsePerson(row, &v)
+	return v, err
 }
 
 func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commission.Terms, error) {
@@ -138,9 +135,9 @@ func parseRate(c *sheet.Cell, column, currency string) (*commission.Terms, error
 // letterSpellings replaces the lower-case letters that remain outside ASCII after their accents are removed.
 var letterSpellings = strings.NewReplacer("ß", "ss", "æ", "ae", "œ", "oe", "ø", "o", "ł", "l", "đ", "d", "ð", "d", "þ", "th", "'", "", "’", "")
 
-// partnerName converts a name such as "Zoë O'Neill" or "@mia.style" to a partner's name, such as
-// "zoe-oneill" or "mia.style".
-func partnerName(label string) (string, error) {
+// latinName converts a name such as "Zoë O'Neill" or "@mia.style" to a partner's name, such as
+// "zoe-oneill" or "mia.style". It returns "" if the result would be invalid, as it is for other scripts.
+func latinName(label string) string {
 	var b strings.Builder
 	for _, r := range letterSpellings.Replace(strings.ToLower(label)) {
 		switch {
@@ -153,13 +150,10 @@ func partnerName(label string) (string, error) {
 		}
 	}
 	name := strings.Trim(strings.Join(strings.Fields(strings.ReplaceAll(b.String(), ". ", " ")), "-"), "._-")
-	if label == "" {
-		return "", errors.New("the name is missing")
-	}
 	if partners.CheckName(name) != nil {
-		return "", fmt.Errorf("the name %q can't be used in a link; write it in up to 64 Latin letters and digits", api.Clip(label))
+		return ""
 	}
-	return name, nil
+	return name
 }
 
 // withClickID returns target with a parameter for the click ID, unless it has that macro already. It

@@ -22,6 +22,8 @@ const (
 	// SameNumber means that a sale with the order's number but another amount was added by hand. It may be this
 	// order, or another store's.
 	SameNumber
+	// SelfReferral means that the buyer gave an email address of the sale's partner.
+	SelfReferral
 
 	// orderDoubts are the doubts that remain when a person chooses the partner.
 	orderDoubts = NotRefunded | SameNumber
@@ -29,7 +31,7 @@ const (
 	clickDoubts = LatePartner | ClickLost | UnknownEdits
 )
 
-var doubtNames = [...]string{"late_partner", "click_lost", "unknown_edits", "before_connection", "not_refunded", "same_number"}
+var doubtNames = [...]string{"late_partner", "click_lost", "unknown_edits", "before_connection", "not_refunded", "same_number", "self_referral"}
 
 // level returns the command level that a command with the attribution a needs.
 func (a *Attribution) level() uint64 {

@@ -22,7 +22,7 @@ import (
 //	         scale u8 · currency · sequence number · [commission, like the payout] ·
 //	         [details]
 //
-// To add a field, append it to the entry or to the details of a version, and define a flag that
+// To add a field, put it before the order or append it to the details of a version, and define a flag that
 // marks its presence.
 
 // Flags of a head. The lowest two bits hold the ClickState, and the next two hold the state of the

@@ -176,6 +176,7 @@ func (l *ledgerTx) flush() error {
 // statements. It sets e.ID and the commissions. If that changes the ID, the caller must update the
 // conversion's record in Bucket.
 func (l *ledgerTx) put(old, e *Entry) error {
+	e.checkSelfReferral()
 	if err := l.setCommission(old, e); err != nil {
 		return err
 	}

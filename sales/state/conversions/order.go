@@ -16,14 +16,25 @@ type Order struct {
 	Store  string // name of the store
 	Number string // the order number that people see; may be empty
 	Coupon string // a partner's coupon that the buyer used; may be empty
+	// BoughtBy has the partners whose email address the buyer gave. It is set only from [module.LevelCredit] on.
+	BoughtBy PartnerSet
 }
 
 func (o *Order) append(dst []byte) []byte {
-	return record.AppendString(record.AppendString(record.AppendString(dst, o.Store), o.Number), o.Coupon)
+	dst = record.AppendString(record.AppendString(record.AppendString(dst, o.Store), o.Number), o.Coupon)
+	if o.BoughtBy == "" {
+		return dst
+	}
+	return record.AppendString(dst, string(o.BoughtBy))
 }
 
+// readOrder reads an Order, which must be the end of its record.
 func readOrder(d *record.Decoder) Order {
-	return Order{Store: d.String("store"), Number: d.String("order number"), Coupon: d.String("coupon")}
+	o := Order{Store: d.String("store"), Number: d.String("order number"), Coupon: d.String("coupon")}
+	if len(d.Rest()) > 0 {
+		o.BoughtBy = PartnerSet(d.String("partners"))
+	}
+	return o
 }
 
 // A placeholder click ID consists of couponPrefix and a hash. It is valid base32hex, but no real click

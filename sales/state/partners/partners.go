@@ -115,7 +115,10 @@ func (p *Partners) summarize(entries map[string]Entry) {
 			names[name] = struct{}{}
 		}
 	}
-	p.summary.Store(&summary{ranked: Ranked(entries), paramNames: slices.Sorted(maps.Keys(names)), anyURL: anyURL(entries)})
+	p.summary.Store(&summary{
+		ranked: Ranked(entries), paramNames: slices.Sorted(maps.Keys(names)), anyURL: anyURL(entries),
+		addresses: sync.OnceValue(func() *addressIndex { return newAddressIndex(entries) }),
+	})
 	p.notify()
 }
 

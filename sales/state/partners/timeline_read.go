@@ -72,6 +72,7 @@ type summary struct {
 	ranked     []Entry
 	paramNames []string // sorted keys of all partners' Params
 	anyURL     bool
+	addresses  func() *addressIndex
 
 	mu     sync.Mutex
 	former map[uint64][]Entry // caches the results of rankedBefore

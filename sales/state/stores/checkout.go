@@ -67,6 +67,7 @@ func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 	merged := orders[0].order
 	for i := range orders[1:] {
 		merged.own.merge(&orders[1+i].own)
+		merged.boughtBy = merged.boughtBy.With(orders[1+i].boughtBy.Names()...)
 		merged.placed = earlier(merged.placed, orders[1+i].placed)
 	}
 	keep, err := m.orderToKeep(orders, merged.credit().Click.ID)

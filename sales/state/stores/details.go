@@ -95,17 +95,40 @@ const (
 )
 
 func (u *Update) hasDetails() bool {
-	return u.Snapshot.Stage != 0 || u.Payment.hasDetails() || u.Trash != 0 || u.Part
+	return u.Snapshot.Stage != 0 || u.Payment.hasDetails() || u.Trash != 0 || u.Part || u.BoughtBy != ""
 }
 
+// Flags in the details of an encoded [Update].
+const (
+	flagPart = 1 << iota
+	flagBoughtBy
+	updateFlagsEnd
+)
+
 func (u *Update) appendDetails(dst []byte) []byte {
-	return record.AppendBool(append(u.Payment.appendDetails(u.Snapshot.Details.append(dst)), byte(u.Trash)), u.Part)
+	dst = append(u.Payment.appendDetails(u.Snapshot.Details.append(dst)), byte(u.Trash))
+	var flags byte
+	if u.Part {
+		flags = flagPart
+	}
+	if u.BoughtBy == "" {
+		return append(dst, flags)
+	}
+	return record.AppendString(append(dst, flags|flagBoughtBy), string(u.BoughtBy))
 }
 
 func (u *Update) readDetails(d *record.Decoder) {
 	u.Snapshot.Details = readDetails(d)
 	u.Payment.readDetails(d)
-	u.Trash, u.Part = Trash(readByte(d, "trash")), d.Bool("part")
+	u.Trash = Trash(readByte(d, "trash"))
+	flags := readByte(d, "flags")
+	if flags >= updateFlagsEnd {
+		d.Fail("flags")
+	}
+	u.Part = flags&flagPart != 0
+	if flags&flagBoughtBy != 0 {
+		u.BoughtBy = conversions.PartnerSet(d.String("partners"))
+	}
 }
 
 // checkDetails returns an error if the details of u are malformed.
@@ -133,6 +156,6 @@ func (u Update) withoutDetails() Update {
 	}
 	p := &u.Payment
 	u.Payment = Payment{ID: p.ID, Charged: p.Charged, Refunded: p.Refunded, Currency: p.Currency, Lost: p.Lost || len(p.Disputes) > 0}
-	u.Snapshot.Details, u.Trash, u.Part = Details{}, 0, false
+	u.Snapshot.Details, u.Trash, u.Part, u.BoughtBy = Details{}, 0, false, ""
 	return u
 }

@@ -89,6 +89,7 @@ func (m *merger) mergeOrder() error {
 	o.placed = earlier(o.placed, u.Placed)
 	if m.detailed {
 		o.mergeDetails(u)
+		o.boughtBy = o.boughtBy.With(u.BoughtBy.Names()...)
 	}
 	o.own.merge(&u.Credit)
 	if u.Snapshot.compare(&o.snapshot) > 0 {
@@ -291,7 +292,7 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 	if click.ID == "" && credit.Coupon != "" {
 		click = placeholder()
 	}
-	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon}, credit.Partner
+	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon, BoughtBy: o.boughtBy}, credit.Partner
 	var decided *conversions.Entry
 	if m.detailed {
 		report.Doubts, report.FollowsCoupon, report.Inherits = m.doubtsOf(o, &r.Version), true, o.renewal

@@ -64,7 +64,8 @@ type order struct {
 	clickID, txID string
 	booked        conversions.Version
 
-	details *orderDetails // nil until the order gets an event under [module.LevelCredit]
+	details  *orderDetails          // nil until the order gets an event under [module.LevelCredit]
+	boughtBy conversions.PartnerSet // from all events; stored only with details
 }
 
 func (o *order) credit() *Credit {
@@ -84,7 +85,11 @@ func (o *order) append(dst []byte) []byte {
 	if o.details == nil {
 		return dst
 	}
-	return o.details.append(o.snapshot.Details.append(dst))
+	dst = o.details.append(o.snapshot.Details.append(dst))
+	if o.boughtBy == "" {
+		return dst
+	}
+	return record.AppendString(dst, string(o.boughtBy))
 }
 
 func (o *order) read(d *record.Decoder) {
@@ -97,6 +102,9 @@ func (o *order) read(d *record.Decoder) {
 	if len(d.Rest()) > 0 {
 		o.snapshot.Details, o.details = readDetails(d), &orderDetails{}
 		o.details.read(d)
+	}
+	if len(d.Rest()) > 0 {
+		o.boughtBy = conversions.PartnerSet(d.String("partners"))
 	}
 }
 

@@ -31,6 +31,8 @@ type Update struct {
 	Trash        Trash  `json:"trash,omitempty"`
 	// Part is true if Order only repeats a part of another order. The update then has nothing else.
 	Part bool `json:"part,omitempty"`
+	// BoughtBy has the partners whose email address the buyer gave.
+	BoughtBy conversions.PartnerSet `json:"bought_by,omitempty"`
 
 	// Credit and Attribution are added just before the update is proposed. Attribution describes
 	// Credit.Click. It is stored only in the ledger.

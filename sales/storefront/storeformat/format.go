@@ -1,8 +1,8 @@
 // Package storeformat verifies and parses the webhook events of Stripe, Shopify and WooCommerce.
 //
 // A parser reduces an event to the facts that booking needs. It declares no field for a buyer's
-// name, address or email, so those never leave the request body. docs/store-events.md describes the
-// rules from the user's point of view.
+// name or postal address, so those never leave the request body. The email address is read only to
+// recognize partners. docs/store-events.md describes the rules from the user's point of view.
 package storeformat
 
 import (
@@ -28,6 +28,8 @@ type Request struct {
 	Header   func(name string) string // returns the value of a header, or ""
 	Body     []byte
 	Received time.Time
+	// PartnersWithAddress, if set, returns the partners that have one of the email addresses.
+	PartnersWithAddress func(addresses []string) []string
 }
 
 // An Event is the content of a request.
@@ -105,6 +107,9 @@ func (f *Format) Parse(r *Request) (Event, error) {
 	e := Event{Update: stores.Update{Store: r.Store, Received: r.Received}}
 	err := f.parse(r, &e)
 	e.Type, e.ID = label(e.Type), label(e.ID)
+	if e.Order == "" || e.Part {
+		e.BoughtBy = ""
+	}
 	if err == nil && e.Ignored == "" {
 		if e.Snapshot.Stage != 0 {
 			e.Snapshot.Coupons = stores.HashCoupons(e.Coupons...)
@@ -145,6 +150,29 @@ func (e *Event) setSubscription(id text, role stores.Role) {
 	if id != "" {
 		e.Subscription, e.Role = stores.HashID(e.Store, string(id)), role
 	}
+}
+
+// matchBuyer sets e.BoughtBy from the buyer's email addresses, which are not kept.
+func (e *Event) matchBuyer(r *Request, addresses ...text) {
+	var given []string
+	for _, address := range addresses {
+		if address != "" {
+			given = append(given, string(address))
+		}
+	}
+	if r.PartnersWithAddress != nil {
+		e.BoughtBy = e.BoughtBy.With(r.PartnersWithAddress(given)...)
+	}
+}
+
+// A contact is an object with the buyer's details. Any other value, such as PHP's empty list, is read as empty.
+type contact struct{ Email text }
+
+func (c *contact) UnmarshalJSON(b []byte) error {
+	if b[0] != '{' {
+		return nil
+	}
+	return json.Unmarshal(b, (*struct{ Email text })(c))
 }
 
 // maxCoupons limits the coupons of an event.

@@ -90,7 +90,9 @@ type shopifyOrder struct {
 	CancelledAt        text `json:"cancelled_at"`
 	FinancialStatus    text `json:"financial_status"`
 	SourceName         text `json:"source_name"`
-	Customer           struct{ ID text }
+	Customer           struct{ ID, Email text }
+	Email              text
+	ContactEmail       text `json:"contact_email"`
 
 	NoteAttributes json.RawMessage       `json:"note_attributes"`
 	LandingSite    json.RawMessage       `json:"landing_site"`
@@ -137,6 +139,7 @@ func parseShopify(r *Request, e *Event) error {
 		return err
 	}
 	e.Order, e.Test = string(o.ID), e.Test || o.Test
+	e.matchBuyer(r, o.Email, o.ContactEmail, o.Customer.Email)
 	e.setPlaced(o.CreatedAt.time())
 	// An order doesn't name its subscription, so the customer stands in for it.
 	if strings.HasPrefix(string(o.SourceName), "subscription_contract") {

@@ -101,9 +101,13 @@ type stripeObject struct {
 	Subscription  stripeRef
 	PaymentIntent stripeRef `json:"payment_intent"`
 	Charge        stripeRef
-	Discount      stripeDiscount
-	Discounts     []stripeDiscount
-	ShippingCost  *struct {
+
+	CustomerEmail   text    `json:"customer_email"`
+	CustomerDetails contact `json:"customer_details"`
+	ReceiptEmail    text    `json:"receipt_email"`
+	Discount        stripeDiscount
+	Discounts       []stripeDiscount
+	ShippingCost    *struct {
 		AmountTotal text `json:"amount_total"`
 		AmountTax   text `json:"amount_tax"`
 	} `json:"shipping_cost"`
@@ -200,6 +204,7 @@ func parseStripe(r *Request, e *Event) error {
 		return err
 	}
 	o.apiVersion, o.sent = event.APIVersion, event.Created
+	e.matchBuyer(r, o.CustomerEmail, o.CustomerDetails.Email, o.ReceiptEmail)
 	return parse(&o, e)
 }
 

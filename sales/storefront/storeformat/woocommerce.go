@@ -43,6 +43,7 @@ type wooOrder struct {
 	ModifiedLocally              text `json:"date_modified"`
 	Paid                         text `json:"date_paid_gmt"`
 	PaymentMethod                text `json:"payment_method"`
+	Billing                      contact
 
 	Total       text                   // includes tax and shipping, and doesn't change with refunds
 	Tax         text                   `json:"total_tax"`      // includes the tax on shipping
@@ -96,6 +97,7 @@ func parseWoo(r *Request, e *Event) error {
 	if err := decode(r.Body, &o); err != nil {
 		return err
 	}
+	e.matchBuyer(r, o.Billing.Email)
 	switch {
 	case o.ID == "":
 		return errors.New("the event has no id; the webhook's user may lack the permission to read orders")

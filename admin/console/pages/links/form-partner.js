@@ -1,6 +1,6 @@
 // A link doesn't store its partner. Partners select links by tag or by slug, so choosing one edits the link's tags or the partner's slugs.
-import { get } from "../../lib/api.js";
 import { useLoad } from "../../lib/load.js";
+import { loadPartners, partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { FieldError, SelectField } from "../../ui/form.js";
 import { toast } from "../../ui/toast.js";
@@ -22,16 +22,16 @@ function selects({ settings: { tags, links } }, link) {
 // ownerOf returns the partner who gets a link's clicks: of those who select it, the first with the most conditions.
 const ownerOf = (partners, link) => partners.filter((partner) => selects(partner, link)).sort((a, b) => conditions(b.settings) - conditions(a.settings))[0];
 
-const loadPartners = async (signal) => (await get("/v1/partners", {}, { signal })).partners.filter(canOwnLinks);
+const loadOwners = async (signal) => (await loadPartners(signal)).partners.filter(canOwnLinks);
 
 /**
  * planOwner prepares giving a link to the named partner, or to none. It returns the link's new tags, and the function updatePartners, which
  * must be called with the saved link. It throws a FieldError if that would not have the intended result.
  */
 export async function planOwner(link, name) {
-  const partners = await loadPartners();
+  const partners = await loadOwners();
   const chosen = partners.find((partner) => partner.name === name);
-  if (name && !chosen) throw new FieldError("partner", `${name} has been deleted, or can't be given links. Choose another partner.`);
+  if (name && !chosen) throw new FieldError("partner", `${partnerLabel(name)} has been deleted, or can't be given links. Choose another partner.`);
   if (chosen === ownerOf(partners, link)) return { tags: link.tags, updatePartners() {} };
 
   const previous = partners.filter((partner) => partner !== chosen && selects(partner, link));
@@ -47,9 +47,9 @@ export async function planOwner(link, name) {
   };
   const planned = partners.map((partner) => ({ ...partner, settings: { ...partner.settings, links: slugsOf(partner, link.slug) } }));
   const widened = planned.find((partner) => !canOwnLinks(partner));
-  if (widened) throw new FieldError("partner", `Without this link, ${widened.name} would get the clicks of all links. Edit or delete that partner first.`);
+  if (widened) throw new FieldError("partner", `Without this link, ${partnerLabel(widened.name)} would get the clicks of all links. Edit or delete that partner first.`);
   const owner = ownerOf(planned, { ...link, tags });
-  if (owner && owner.name !== name) throw new FieldError("partner", `The link would go to ${owner.name}, who has the same tag. Edit one of the partners first.`);
+  if (owner && owner.name !== name) throw new FieldError("partner", `The link would go to ${partnerLabel(owner.name)}, who has the same tag. Edit one of the partners first.`);
 
   async function updatePartners({ slug }) {
     try {
@@ -75,7 +75,7 @@ export async function assignPartner(values) {
 /** PartnerFields chooses the link's partner and, for Shopify, the coupon that it applies. */
 export function PartnerFields({ form, user }) {
   const { values } = form;
-  const { data: partners = [] } = useLoad((signal) => (user.can.manage ? loadPartners(signal) : []));
+  const { data: partners = [] } = useLoad((signal) => (user.can.manage ? loadOwners(signal) : []));
   if (partners.length === 0) return null;
   const name = values.partner ?? ownerOf(partners, { ...values, ...toKey(values) })?.name ?? "";
   const own = partners.find((partner) => partner.name === name)?.settings.coupons ?? [];

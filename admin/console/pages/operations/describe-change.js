@@ -1,5 +1,6 @@
 // These functions describe the entries of the history as text.
 import { amount, count, dateTime, linkName, plural } from "../../lib/format.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { describeScopes } from "../../lib/roles.js";
 import { describeValue, fieldLabel } from "../links/describe.js";
 import { clusterFields, domainFields } from "../settings/fields.js";
@@ -14,7 +15,7 @@ const objectNouns = { domain: "the domain", partner: "the partner", store: "the 
 
 // These are the labels of the fields of tokens, partners, stores and import formats whose names don't speak for themselves.
 const otherLabels = {
-  url: "Postback URL", params: "Parameters", scopes: "Role", expires_at: "Expires", tz: "Time zone", kind: "Type", statuses: "Statuses",
+  payout: "Payout details", url: "Postback URL", params: "Parameters", scopes: "Role", expires_at: "Expires", tz: "Time zone", kind: "Type", statuses: "Statuses",
   "commission.percent": "Commission in percent", "commission.amount": "Commission per sale", "commission.currency": "Commission currency",
   "commission.hold_days": "Hold period in days", "commission.renewal_months": "Months of renewals", payout_share: "Share of the payout in percent",
 };
@@ -45,7 +46,7 @@ export function describeAction(change) {
   }
   if (change.what === "settings") return "changed the settings";
   if (change.what === "link") return verbOf(change);
-  if (change.what !== "token") return `${verbOf(change)} ${objectNouns[change.what] ?? change.what} ${change.name}`;
+  if (change.what !== "token") return `${verbOf(change)} ${objectNouns[change.what] ?? change.what} ${change.what === "partner" ? partnerLabel(change.name) : change.name}`;
   const token = change.after ?? change.before;
   const name = token?.name || token?.note || token?.partner || "an unnamed token";
   return change.after ? `gave access to ${name}` : `revoked the access of ${name}`;
@@ -64,6 +65,7 @@ function flatten(object, prefix = "") {
 
 function describeOther(path, value) {
   if (isEmpty(value)) return "None";
+  if (value === "(hidden)" || value === "(changed)") return "Hidden";
   if (path === "scopes") return describeScopes(value);
   if (path === "expires_at") return dateTime(value);
   if (path === "commission.amount") return amount(value);
@@ -94,7 +96,8 @@ export function changedFields(what, before, after) {
   const [old, next] = [before, after].map((object) => new Map(what === "link" ? Object.entries(object ?? {}) : flatten(object)));
   return [...new Set([...next.keys(), ...old.keys()])].flatMap((path) => {
     let [a, b] = [old.get(path), next.get(path)];
-    if (["updated_at", "revision", "limit"].includes(path) || JSON.stringify(a) === JSON.stringify(b) || (isEmpty(a) && isEmpty(b))) return [];
+    if (["updated_at", "revision", "limit", "payout_set_at", "payout_replaced"].includes(path)) return [];
+    if (JSON.stringify(a) === JSON.stringify(b) || (isEmpty(a) && isEmpty(b))) return [];
     const { label, describe } = fieldOf(what, path);
     if (what === "settings" && a?.length > 10 && b?.length > 10 && Array.isArray(a) && !isObject(a[0])) {
       // In a long list, the few entries that differ would be hard to find.

@@ -1,6 +1,7 @@
 // These functions describe the entries of the history that record a decision about money, or the download of a backup.
 import { amount, money, plural } from "../../lib/format.js";
 import { hasAmount, monthName } from "../partners/terms.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 
 // The history has amounts such as "80.5 USD".
 const revenue = (state) => amount(...state.amount.split(" "));
@@ -27,7 +28,7 @@ function paymentFields(change) {
 }
 
 function saleFields({ before, after }) {
-  const fields = { Revenue: revenue, Status: (state) => statuses[state.status], Partner: (state) => state.partner || "None" };
+  const fields = { Revenue: revenue, Status: (state) => statuses[state.status], Partner: (state) => partnerLabel(state.partner) || "None" };
   return Object.entries(fields)
     .map(([label, describe]) => ({ label, before: before ? describe(before) : undefined, after: describe(after) }))
     .filter((field) => field.before !== field.after);
@@ -37,12 +38,12 @@ function saleFields({ before, after }) {
 export const decisions = {
   credit: {
     action: ({ name, after: { partner, previous_partner: previous } }) =>
-      previous ? `moved ${order(name)} from ${previous} to ${partner || "no partner"}` : `credited ${order(name)} to ${partner || "no partner"}`,
+      previous ? `moved ${order(name)} from ${partnerLabel(previous)} to ${partnerLabel(partner) || "no partner"}` : `credited ${order(name)} to ${partnerLabel(partner) || "no partner"}`,
     fields: ({ after }) => [{ label: "Revenue", after: revenue(after) }],
   },
   review: {
     action: ({ name, after: { decision, partner } }) =>
-      partner ? `${decision} ${partner}'s commission on ${order(name)}` : `left ${order(name)} without a partner`,
+      partner ? `${decision} ${partnerLabel(partner)}'s commission on ${order(name)}` : `left ${order(name)} without a partner`,
     fields: () => [],
   },
   sale: { action: ({ name, before }) => `${before ? "corrected" : "added"} ${order(name)}`, fields: saleFields },

@@ -1,6 +1,7 @@
 import { del, get } from "../../lib/api.js";
 import { ago, day, money } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useEffect } from "../../lib/preact.js";
 import { describeScopes } from "../../lib/roles.js";
 import { href, setParams } from "../../lib/router.js";
@@ -15,7 +16,7 @@ const nameOf = (token) => token.name || token.note || token.partner || `Unnamed 
 const isTeamMember = (token) => !token.partner && token.scopes.some((scope) => scope !== "postback");
 
 function describeAccess({ partner, ...token }) {
-  if (partner) return html`<a href=${href("partner", { name: partner })}>${partner}</a>`;
+  if (partner) return html`<a href=${href("partner", { name: partner })}>${partnerLabel(partner)}</a>`;
   const { tags, domains, sources, max_payout: maxPayout } = token.postback ?? token;
   const limits = [
     tags && `tagged ${tags.join(" or ")}`,

@@ -1,10 +1,12 @@
-// This is the dialog that adds a partner or edits its links, coupons and commission.
+// This is the dialog that adds a partner or edits its details, links, coupons and commission.
 import { post, put } from "../../lib/api.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
 import { CheckboxField, FieldError, Form, Section, SelectField, splitList, TextField, useForm } from "../../ui/form.js";
 import { toast, toastError } from "../../ui/toast.js";
 import { describeGivenLinks } from "../links/given-links.js";
+import { PersonFields, personSettings, personValues } from "./person.js";
 import { shopLinkFor } from "./shop.js";
 import { partnerPath, termsOf } from "./terms.js";
 
@@ -25,7 +27,7 @@ function toValues(settings) {
   const terms = settings && termsOf(settings);
   const months = terms?.renewal_months;
   return {
-    name: "",
+    ...personValues(settings),
     target: "",
     productLinks: true,
     kind: !settings || terms?.percent ? "percent" : terms ? "amount" : "none",
@@ -68,17 +70,19 @@ function toChanges(values, initial = {}) {
   if (Object.keys(values).some((name) => /^(kind|renewals|commission\.)/.test(name) && differs(name))) {
     Object.assign(changes, { commission: toTerms(values), payout_share: null });
   }
-  return changes;
+  return { ...changes, ...personSettings(values) };
 }
 
 // planLink returns the name, slug and target that an import would give a partner.
-async function planLink(name, target) {
-  const row = new Blob([`Name\tURL\n"${name.replaceAll('"', '""')}"\t"${target.replaceAll('"', '""')}"\n`]);
+async function planLink({ display_name: name, target, coupons }) {
+  // A row needs a destination or a coupon, and a name in another script is made from the coupon. One without letters stands for none.
+  const cells = [name, target, splitList(coupons)[0] ?? (target.trim() ? "" : "-_-")];
+  const row = new Blob([`Name\tURL\tCoupon\n${cells.map((text) => `"${text.replaceAll('"', '""')}"`).join("\t")}\n`]);
   const { partners: [planned], errors: [rejected] } = await post("/v1/import/partners", row, { query: { dry_run: true } });
   if (!rejected) return planned;
   const { code, field, summary = rejected.error } = rejected.advice ?? {};
-  if (code === "name-taken") throw new FieldError("name", "a partner, a tag or a link already has this name");
-  throw new FieldError(field === "target" ? "target" : "name", summary);
+  if (code === "name-taken") throw new FieldError("display_name", "a partner, a tag or a link already has this name");
+  throw new FieldError({ target: "target", coupon: "coupons", coupons: "coupons" }[field] ?? "display_name", summary);
 }
 
 // linksOf returns the links to create for a result of planLink.
@@ -88,16 +92,18 @@ function linksOf({ name, slug, target }, productLinks) {
 }
 
 async function createPartner(values) {
-  const link = values.target.trim() ? await planLink(values.name, values.target) : null;
-  const name = link?.name ?? values.name.trim().toLowerCase().replace(/\s+/g, "-");
-  const settings = toChanges(values);
+  const label = values.display_name.trim();
+  const planned = values.target.trim() || !/^[\w. -]{1,64}$/.test(label) ? await planLink(values) : null;
+  const link = planned?.target ? planned : null;
+  const name = planned?.name ?? label.toLowerCase().replace(/\s+/g, "-");
+  const settings = { ...toChanges(values), display_name: label === name ? "" : label };
   if (link || settings.links.length + settings.tags.length + Object.keys(settings.params).length === 0) settings.tags = [...new Set([name, ...settings.tags])];
   const links = link ? linksOf(link, values.productLinks) : [];
   if (settings.links.length > 0) settings.links.push(...links.map(({ slug }) => slug));
   const saved = await put(partnerPath(name), settings, { headers: { "If-None-Match": "*" } }).catch((problem) => {
-    throw problem.status === 412 ? new FieldError("name", `the partner ${name} already exists`) : problem;
+    throw problem.status === 412 ? new FieldError("display_name", `the partner ${name} already exists`) : problem;
   });
-  toast([`${name} was added.`, ...describeGivenLinks(saved)].join(" "));
+  toast([`${label} was added.`, ...describeGivenLinks(saved)].join(" "));
   if (link && !link.unchanged) await Promise.all(links.map((one) => post("/v1/links", one))).catch(toastError);
   return name;
 }
@@ -130,17 +136,18 @@ function PartnerDialog({ partner, close }) {
     toast(["Changes saved.", ...describeGivenLinks(saved)].join(" "));
     return close(partner.name);
   };
-  const tagsHint = partner ? "Clicks on links with any of these tags count for the partner." : "By default, links that are tagged with the partner's name.";
+  const tagsHint = partner ? "Clicks on links with any of these tags count for the partner." : "By default, links that are tagged with the partner's short name.";
   return html`
-    <${Dialog} title=${partner ? `Edit ${partner.name}` : "Add partner"} onClose=${close}>
+    <${Dialog} title=${partner ? `Edit ${partnerLabel(partner.name)}` : "Add partner"} onClose=${close}>
       <${Form} form=${form} guarded submit=${partner ? "Save" : "Add partner"} onSubmit=${save} onCancel=${close}>
+        <${TextField} name="display_name" label="Name" placeholder=${partner?.name} maxlength="100" required=${!partner} autofocus />
         ${!partner && html`
-          <${TextField} name="name" label="Name" hint="It becomes part of the partner's link, and can't be changed." maxlength="64" required autofocus />
           <${TextField} name="target" label="Destination URL" hint="Creates a link that tracks sales. Leave it empty if the partner only uses coupons."
             inputmode="url" placeholder="https://store.example/" />`}
         ${form.values.target && html`<${CheckboxField} name="productLinks" label="Allow product links" hint="The partner can link to any page of that site." />`}
-        <${TextField} name="coupons" label="Coupons" hint="Orders that use one of these codes count for the partner. Separate them with commas." />
+        <${TextField} name="coupons" label="Coupons" hint="Sales with one of these codes count for the partner. Create them in your store too, and separate them with commas." />
         <${CommissionFields} values=${form.values} editing=${Boolean(partner)} />
+        <${PersonFields} values=${form.values} />
         <${Section} title="Which clicks count" open=${Boolean(partner)}>
           <${TextField} name="tags" label="Link tags" hint=${tagsHint} />
           <${TextField} name="links" label="Only these links" hint="Slugs, separated by commas." />

@@ -3,6 +3,7 @@ import { get, post } from "../../lib/api.js";
 import { saveCSV } from "../../lib/csv.js";
 import { plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { loadPartners } from "../../lib/partner-names.js";
 import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { useSettled } from "../../lib/typing.js";
@@ -13,6 +14,7 @@ import { CheckboxField, Form, Section, TextField } from "../../ui/form.js";
 import { Badge, Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { HostNotice, partnerPageAddress, saveInvitations } from "./invitation.js";
+import { describePayout } from "./person.js";
 import { rateOf } from "./terms.js";
 
 const fields = [
@@ -22,11 +24,20 @@ const fields = [
   { name: "target", label: "Destination URL" },
   { name: "slug", label: "Slug", hint: "By default, the name." },
   { name: "hold_days", label: "Holding period" },
-  { name: "email", label: "Email", hint: "Only for the file of invitations. It isn't stored." },
+  { name: "email", label: "Email" },
+  { name: "paypal", label: "PayPal address" },
+  { name: "wise", label: "Wise address" },
+  { name: "payout_method", label: "Payout method" },
+  { name: "payout_details", label: "Payout details" },
+  { name: "account_holder", label: "Account holder" },
+  { name: "note", label: "Note" },
 ];
 const readAdvice = adviceReader((name) => fields.find((field) => field.name === name)?.label ?? name);
 
-const example = [["Name", "Coupon", "Commission", "Destination URL"], ["Mia", "MIA10", "10%", "https://store.example/"]];
+const example = [
+  ["Name", "Coupon", "Commission", "Destination URL", "Email", "PayPal"],
+  ["Mia", "MIA10", "10%", "https://store.example/", "mia@example.com", "mia@example.com"],
+];
 
 // preview returns the result of a dry run. If the columns or a default value are refused, it returns { problem, header } instead.
 async function preview(file, query, signal) {
@@ -39,30 +50,35 @@ async function preview(file, query, signal) {
   }
 }
 
+const isNew = (row) => !row.unchanged && !row.updated;
+
 function PartnerRows({ partners }) {
   const columns = [
-    { title: "Partner", cell: (row) => html`${row.name} ${row.unchanged && html`<${Badge}>Already exists<//>`}` },
+    { title: "Partner", cell: (row) => html`${row.label} ${!isNew(row) && html`<${Badge}>${row.updated ? "Update" : "Already exists"}<//>`}` },
     { title: "Coupons", cell: (row) => row.coupons.join(", ") || "–" },
     { title: "Commission", class: "number", cell: (row) => rateOf(row.commission) },
     { title: "Held for", class: "number", cell: (row) => (row.commission?.hold_days ? plural(row.commission.hold_days, "day") : "–") },
     { title: "Link", cell: (row) => (row.slug ? `/${row.slug}` : "–") },
     { title: "Destination", cell: (row) => row.target || "–" },
-  ];
+    partners.some((row) => row.payout) && { title: "Payout details", cell: (row) => describePayout(row.payout) ?? "–" },
+  ].filter(Boolean);
   return partners.length > 0 && html`<${Table} label="Partners to import" columns=${columns} rows=${partners} />`;
 }
 
 function Preview({ result, stale, onImport }) {
-  const { created, rejected, partners, errors, notices } = result;
-  const unpaid = partners.filter((row) => !row.commission && !row.unchanged).length;
-  const submit = created > 0 ? `Import ${plural(created, "partner")}` : "Import";
+  const { created, updated = 0, rejected, partners, errors, notices } = result;
+  const changed = created + updated;
+  const unpaid = partners.filter((row) => !row.commission && isNew(row)).length;
+  const submit = changed > 0 ? `Import ${plural(changed, "partner")}` : "Import";
   return html`
     <${Card} title="Preview" description="Each link is set up to track sales.">
-      <${Form} submit=${submit} disabled=${stale || rejected > 0 || created === 0} onSubmit=${onImport}>
+      <${Form} submit=${submit} disabled=${stale || rejected > 0 || changed === 0} onSubmit=${onImport}>
         ${rejected > 0 && html`<${Notice} tone="bad">${plural(rejected, "row")} can't be imported. Nothing is created until all rows are valid.<//>`}
         <${RowErrors} errors=${errors.map((row) => ({ ...row, error: readAdvice(row).text }))} />
         ${unpaid > 0 && html`<${Notice} tone="warning">${plural(unpaid, "partner")} would earn no commission.<//>`}
-        ${created + rejected === 0 && html`<${Notice}>All of these partners already exist.<//>`}
+        ${changed + rejected === 0 && html`<${Notice}>All of these partners already exist.<//>`}
         ${notices.map((note) => html`<${Notice}>${readAdvice(note).text}<//>`)}
+        ${result.skipped_columns && html`<${Notice}>Not imported: ${result.skipped_columns.join(", ")}<//>`}
         <${PartnerRows} partners=${partners} />
       <//>
     <//>`;
@@ -102,10 +118,12 @@ function Mapping({ file, onDone }) {
 
 function Done({ result, user }) {
   const settings = useLoad((signal) => get("/v1/settings", {}, { signal }));
+  useLoad(loadPartners); // Other pages need the new display names.
   const address = partnerPageAddress(settings.data);
   const rows = result.partners.filter((row) => !row.unchanged).map((row) => ({ ...row, link: row.slug && (shortURL(row, user) || `/${row.slug}`) }));
   return html`
-    <${Notice} tone="good">${plural(result.created, "partner")} imported.<//>
+    <${Notice} tone="good">${plural(result.created + (result.updated ?? 0), "partner")} imported.<//>
+    ${result.notices.map((note) => html`<${Notice}>${readAdvice(note).text}<//>`)}
     <${Card} title="Invite them" description="Download a file with each partner's name, email, link, coupons and invitation link, for a mail merge.">
       <${Loaded} result=${settings}>${() => !address && html`<${HostNotice} onChange=${settings.reload} />`}<//>
       <div class="row">

@@ -3,6 +3,7 @@ import { del, get, isPublic, patch, post } from "../../lib/api.js";
 import { saveCSV } from "../../lib/csv.js";
 import { ago, day } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { invitationURL, session } from "../../lib/session.js";
 import { Button, CopyField } from "../../ui/button.js";
@@ -51,8 +52,8 @@ export function HostNotice({ onChange }) {
 }
 
 const showInvitation = (name, link) => openDialog((close) => html`
-  <${Dialog} title="Invitation for ${name}" onClose=${close}>
-    <p>Send this link to the partner. Anyone who has it can see the partner's links, orders and earnings. It won't be shown again.</p>
+  <${Dialog} title="Invitation for ${partnerLabel(name)}" onClose=${close}>
+    <p>Send this link to the partner. Anyone who has it can see the partner's links, sales and earnings. It won't be shown again.</p>
     <${CopyField} label="invitation link" value=${link} />
     <div class="form-actions"><${Button} kind="primary" onClick=${() => close()}>Done<//></div>
   <//>`);
@@ -75,7 +76,7 @@ export function Invitation({ name }) {
   const revoke = async (action, then) => {
     const body = "The current link stops working, and everyone who has opened it is signed out.";
     const run = () => revokeTokens(invitations).finally(result.reload);
-    const title = `${action} ${name}'s invitation?`;
+    const title = `${action} ${partnerLabel(name)}'s invitation?`;
     if (await confirmDialog({ title, body, action: `${action} invitation`, danger: action === "Revoke", run })) await then();
   };
   const actions = result.data && (invitations.length === 0 ? html`<${Button} kind="primary" onClick=${invite}>Create invitation link<//>` : html`
@@ -84,7 +85,7 @@ export function Invitation({ name }) {
   return html`
     <${Card} title="Partner page" actions=${actions}>
       <${Loaded} result=${result}>${() => html`
-        <p class="muted">${invitations.length > 0 ? describeUse(invitations) : "Invite the partner to see their own clicks, orders and earnings."}</p>
+        <p class="muted">${invitations.length > 0 ? describeUse(invitations) : "Invite the partner to see their own clicks, sales and earnings."}</p>
         ${!address && html`<${HostNotice} onChange=${result.reload} />`}`}
       <//>
     <//>`;

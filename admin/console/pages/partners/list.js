@@ -1,6 +1,7 @@
 import { get } from "../../lib/api.js";
 import { count, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { loadPartners, partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { href, navigate, setParams } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
@@ -24,27 +25,27 @@ function Name({ partner: { name, problem, refused } }) {
   const badge = problem
     ? html`<${Badge} tone="bad">Postbacks failing<//>`
     : refused > 0 && html`<${Badge} tone="warning">${plural(refused, "postback")} refused<//>`;
-  return html`<a href=${href("partner", { name, tab: badge && "postbacks" })}>${name}</a> ${badge}`;
+  return html`<a href=${href("partner", { name, tab: badge && "postbacks" })}>${partnerLabel(name)}</a> ${badge}`;
 }
 
 function PartnerTable({ partners, report, params }) {
   const figures = new Map(report?.rows.map((row) => [row.partner, row]));
   const search = (params.get("q") ?? "").trim().toLowerCase();
   const rows = partners
-    .filter(({ name, settings }) => [name, ...(settings.coupons ?? [])].some((text) => text.toLowerCase().includes(search)))
+    .filter(({ name, settings }) => [name, partnerLabel(name), settings.email ?? "", ...(settings.coupons ?? [])].some((text) => text.toLowerCase().includes(search)))
     .map((partner) => ({ ...partner, figures: figures.get(partner.name) ?? (report ? noFigures : {}) }));
   const sort = { key: params.get("sort") ?? "name", descending: params.has("descending") };
   const direction = sort.descending ? -1 : 1;
-  rows.sort((a, b) => direction * (sort.key === "name" ? a.name.localeCompare(b.name) : a.figures[sort.key] - b.figures[sort.key]));
+  rows.sort((a, b) => direction * (sort.key === "name" ? partnerLabel(a.name).localeCompare(partnerLabel(b.name)) : a.figures[sort.key] - b.figures[sort.key]));
   const coupons = ({ coupons: codes = [] }) => (codes.length > 2 ? `${codes[0]} and ${count(codes.length - 1)} more` : codes.join(", ") || "–");
   const columns = [
     { title: "Partner", sortKey: "name", cell: (partner) => html`<${Name} partner=${partner} />` },
-    { title: "Coupons", cell: ({ settings }) => coupons(settings) },
-    { title: "Rate", class: "number", cell: ({ settings }) => rateOf(termsOf(settings)) },
+    { title: "Coupons", phone: "untitled", cell: ({ settings }) => coupons(settings) },
+    { title: "Rate", phone: "untitled", class: "number", cell: ({ settings }) => rateOf(termsOf(settings)) },
     { title: "Clicks", class: "number", sortKey: "clicks", cell: (row) => count(row.figures.clicks) },
     { title: "Sales", class: "number", sortKey: "sales", cell: (row) => count(row.figures.sales) },
     { title: "Revenue", class: "number", cell: (row) => html`<${Money} amounts=${row.figures.revenue} />` },
-    { title: "Commission", class: "number", cell: (row) => html`<${Money} amounts=${row.figures.commission} />` },
+    { title: "Commission", phone: "end", class: "number", cell: (row) => html`<${Money} amounts=${row.figures.commission} />` },
   ];
   return html`
     <${Table} label="Partners" columns=${columns} rows=${rows} rowKey=${({ name }) => name} empty=${html`<${Empty} title="No partner matches your search." />`}
@@ -54,7 +55,7 @@ function PartnerTable({ partners, report, params }) {
 /** Partners lists the partners with their figures for a period, which defaults to this month. */
 export default function Partners({ params }) {
   const period = readPeriod(params, "month");
-  const list = useLoad((signal) => get("/v1/partners", {}, { signal }));
+  const list = useLoad(loadPartners);
   const report = useLoad((signal) => get("/v1/reports", { ...period.query, by: "partner", limit: 10_000 }, { signal }), [period.key]);
   const importButton = html`<${Button} icon="upload" href=${href("partner-import")}>Import partners<//>`;
   const actions = html`${importButton}<${Button} kind="primary" icon="plus" onClick=${addPartner}>Add partner<//>`;
@@ -67,7 +68,7 @@ export default function Partners({ params }) {
       <${Loaded} result=${list}>${({ partners, unknown_clicks: { waiting, refused } }) => html`
         ${waiting + refused > 0 && html`
           <${Notice} tone="warning">
-            No click was found for ${plural(waiting + refused, "conversion")}, so partners identified by URL parameters may have missed postbacks.
+            No click was found for ${plural(waiting + refused, "sale")}, so partners identified by URL parameters may have missed postbacks.
           <//>`}
         ${report.error && html`<${Loaded} result=${report} />`}
         ${report.data && html`<${Warnings} report=${report.data} />`}

@@ -1,5 +1,6 @@
-import { del, get } from "../../lib/api.js";
+import { del } from "../../lib/api.js";
 import { useLoad } from "../../lib/load.js";
+import { loadPartners, partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { href, hrefWith, navigate } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
@@ -12,6 +13,7 @@ import { SalesTable } from "../sales/table.js";
 import { Balance, History, useHistory } from "./earnings.js";
 import { openPartnerDialog } from "./form.js";
 import { Invitation } from "./invitation.js";
+import { PersonCard } from "./person.js";
 import { Postbacks } from "./postbacks.js";
 import { Sharing } from "./sharing.js";
 import { describeTerms, partnerPath, termsOf } from "./terms.js";
@@ -23,7 +25,8 @@ function Overview({ partner, params, user, onChange }) {
   return html`
     <${Summary} title="Performance" period=${period} query=${{ filter: `partner:${partner.name}` }} measures=${["clicks", "sales", "revenue", "commission"]}
       actions=${html`<${PeriodPicker} period=${period} />`} />
-    <div class="grid"><${Sharing} partner=${partner} user=${user} onChange=${onChange} /><${Invitation} name=${partner.name} /></div>`;
+    <div class="grid"><${Sharing} partner=${partner} user=${user} onChange=${onChange} /><${Invitation} name=${partner.name} /></div>
+    <${PersonCard} partner=${partner} />`;
 }
 
 function Statements({ name }) {
@@ -37,14 +40,15 @@ function Statements({ name }) {
 
 async function remove(name) {
   const removed = await confirmDialog({
-    title: `Delete ${name}?`,
-    body: "The partner will stop earning commissions and lose access to their page. Unsent postbacks are discarded. Links, sales and statements are kept.",
+    title: `Delete ${partnerLabel(name)}?`,
+    body: "The partner will stop earning commissions and lose access to their page. "
+      + "Their email address, payout details, note and unsent postbacks are deleted for good. Links, sales and statements are kept.",
     action: "Delete partner",
     danger: true,
     run: () => del(partnerPath(name)),
   });
   if (!removed) return;
-  toast(`${name} was deleted.`);
+  toast(`${partnerLabel(name)} was deleted.`);
   navigate(href("partners"));
 }
 
@@ -52,14 +56,14 @@ async function remove(name) {
 export default function Partner({ params, user }) {
   const name = params.get("name") ?? "";
   const tab = Object.hasOwn(tabs, params.get("tab")) ? params.get("tab") : "";
-  const list = useLoad((signal) => get("/v1/partners", {}, { signal }), [], { every: tab === "postbacks" ? 3000 : undefined });
+  const list = useLoad(loadPartners, [], { every: tab === "postbacks" ? 3000 : undefined });
   const partner = list.data?.partners.find((other) => other.name === name);
   const terms = partner && termsOf(partner.settings);
   const edit = async () => (await openPartnerDialog(partner)) && list.reload();
   const actions = partner && html`<${Button} icon="trash" label="Delete" onClick=${() => remove(name)} /><${Button} onClick=${edit}>Edit<//>`;
   const description = partner && (terms ? `Earns ${describeTerms(terms)}` : "Earns no commission.");
   return html`
-    <${Page} title=${name || "Partner"} description=${description} actions=${actions} back=${{ href: href("partners"), label: "Partners" }}>
+    <${Page} title=${partnerLabel(name) || "Partner"} description=${description} actions=${actions} back=${{ href: href("partners"), label: "Partners" }}>
       <${Loaded} result=${list}>${() => !partner ? html`<${Card}><${Empty} title="Partner not found.">It may have been deleted.<//><//>` : html`
         <${Tabs} label="Partner" tabs=${Object.entries(tabs).map(([key, label]) => ({ label, href: hrefWith({ tab: key }), current: key === tab }))} />
         ${tab === "" && html`<${Overview} partner=${partner} params=${params} user=${user} onChange=${list.reload} />`}

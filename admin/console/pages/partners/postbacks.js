@@ -51,7 +51,7 @@ function PostbackDialog({ partner, close }) {
   const save = async () => {
     const url = values.url.trim();
     const chosen = Object.keys(statuses).filter((status) => values[status]);
-    if (url && chosen.length === 0) throw new FieldError("sale", "Choose at least one kind of conversion.");
+    if (url && chosen.length === 0) throw new FieldError("sale", "Choose at least one status.");
     await savePartner(partner, !url ? { url, method: null, body: null, headers: null, secret: null } : {
       url,
       method: values.format === "GET" ? "GET" : "POST",

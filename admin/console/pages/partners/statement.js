@@ -11,8 +11,8 @@ import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
 import { MonthPicker, ReviewReminder } from "./statements.js";
 import { monthName, readMonth } from "./terms.js";
 
-const reopen = ({ partner, month, payment }) => confirmDialog({
-  title: `Reopen ${monthName(month)} for ${partner}?`,
+const reopen = ({ partner, payee, month, payment }) => confirmDialog({
+  title: `Reopen ${monthName(month)} for ${payeeName({ partner, payee })}?`,
   body: `Do this only if you marked it as paid by mistake. Its amount (${money(payment.amount)}) becomes payable again.`,
   action: "Reopen statement",
   run: () => post(statementPath(partner, "/reopen"), { month }),

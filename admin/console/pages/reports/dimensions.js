@@ -1,6 +1,7 @@
 // Dimensions are what the rows of a report are grouped and filtered by.
 import { countryName } from "../../lib/countries.js";
 import { clock, day } from "../../lib/format.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { href } from "../../lib/router.js";
 
 const ofKind = (kind, titles) => Object.entries(titles).map(([name, title]) => [name, { title, kind }]);
@@ -48,6 +49,7 @@ export function valueLabel(name, value, tz) {
     case "day": return day(value, { timeZone: "UTC", weekday: "short" });
     case "week": return `Week of ${day(value, { timeZone: "UTC" })}`;
     case "month": return day(value, { timeZone: "UTC", day: undefined, month: "long", year: "numeric" });
+    case "partner": return partnerLabel(value);
     case "country": return countryName(value);
     case "device": return value === "tv" ? "TV" : value.replace(/^./, (letter) => letter.toUpperCase());
     case "domain": return value === "*" ? "Any domain" : value;

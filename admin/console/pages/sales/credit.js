@@ -2,6 +2,7 @@
 import { get, post } from "../../lib/api.js";
 import { amount } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { loadPartners, partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { useSettled } from "../../lib/typing.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
@@ -24,15 +25,15 @@ async function findSale(store, order, signal) {
 
 function describeGain(partner, sale) {
   if (!partner) return "No partner will earn a commission on this sale.";
-  if (partner.name === sale?.partner) return `${partner.name} keeps this sale.`;
+  if (partner.name === sale?.partner) return `${partnerLabel(partner.name)} keeps this sale.`;
   const terms = termsOf(partner.settings);
-  if (!terms) return `${partner.name} gets this sale. They have no commission rate now.`;
-  return `${partner.name} gets this sale, and earns ${rateOf(terms)} on it, unless they had another rate at the time of the sale.`;
+  if (!terms) return `${partnerLabel(partner.name)} gets this sale. They have no commission rate now.`;
+  return `${partnerLabel(partner.name)} gets this sale, and earns ${rateOf(terms)} on it, unless they had another rate at the time of the sale.`;
 }
 
 function describeLoss({ partner, commission = "", commission_currency: currency, review }) {
-  if (!/[1-9]/.test(commission) || review === "rejected") return `${partner} loses this sale.`;
-  return `${partner} loses the commission of ${amount(commission, currency)}. If you have already paid it, their next statement gets a negative line.`;
+  if (!/[1-9]/.test(commission) || review === "rejected") return `${partnerLabel(partner)} loses this sale.`;
+  return `${partnerLabel(partner)} loses the commission of ${amount(commission, currency)}. If you have already paid it, their next statement gets a negative line.`;
 }
 
 // Consequences says what crediting an order to partner does. partner is undefined for no partner, and sale is null if the order has none yet.
@@ -48,7 +49,7 @@ function CreditDialog({ sale, store, event, close }) {
   const form = useForm({ order: event?.order ?? "", partner: "" });
   const order = form.values.order.trim();
   const settled = useSettled(order);
-  const list = useLoad((signal) => get("/v1/partners", {}, { signal }));
+  const list = useLoad(loadPartners);
   // An event doesn't know of later decisions, so the order's sale is looked up.
   const current = useLoad(async (signal) => sale ?? findSale(store, settled, signal), [settled]);
   const isCurrent = settled === order && !current.loading && !current.error;
@@ -58,8 +59,8 @@ function CreditDialog({ sale, store, event, close }) {
     close(await (sale ? post(salePath(sale, "/credit"), { partner }) : post(`${storePath(store)}/credit`, { order, partner })));
   };
   const name = sale ? sale.txid && orderName(sale) : event && (event.number || event.order);
-  const options = [["", "Choose a partner"], ...partners.map((partner) => [partner.name, partner.name]), [noPartner, "No partner"]];
-  const owner = current.data?.partner ? `It is credited to ${current.data.partner} now.` : "No partner has it now.";
+  const options = [["", "Choose a partner"], ...partners.map((partner) => [partner.name, partnerLabel(partner.name)]), [noPartner, "No partner"]];
+  const owner = current.data?.partner ? `It is credited to ${partnerLabel(current.data.partner)} now.` : "No partner has it now.";
   return html`
     <${Dialog} title=${name ? `Credit order ${name}` : `Credit ${sale ? "the sale" : "an order"}`} onClose=${close}>
       <${Form} form=${form} submit="Credit order" disabled=${!isCurrent} onSubmit=${credit} onCancel=${close}>
@@ -83,4 +84,4 @@ function CreditDialog({ sale, store, event, close }) {
 export const openCreditDialog = (subject) => openDialog((close) => html`<${CreditDialog} ...${subject} close=${close} />`);
 
 /** describeCredit reports the result of openCreditDialog. */
-export const describeCredit = (sale) => `${sale.txid ? `Order ${orderName(sale)}` : "The sale"} is credited to ${sale.partner || "no partner"}.`;
+export const describeCredit = (sale) => `${sale.txid ? `Order ${orderName(sale)}` : "The sale"} is credited to ${partnerLabel(sale.partner) || "no partner"}.`;

@@ -1,6 +1,7 @@
 import { basePath, get, url } from "../../lib/api.js";
 import { count, linkName, plural, sentence } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useLayoutEffect, useState } from "../../lib/preact.js";
 import { href, navigate, setParams } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
@@ -44,7 +45,7 @@ function Toolbar({ params, filters, period, user }) {
   const setStatus = (status) => setParams(status === "held" ? { review: "held", status: "" } : { review: "", status });
   const search = (text) => setParams({ search: text, txid: "", click_id: "" }, { replace: true });
   const link = filters.slug ? linkName(filters) : filters.domain !== "*" && filters.domain;
-  const partner = filters.partner === noPartner.params.partner ? "none" : filters.partner;
+  const partner = filters.partner === noPartner.params.partner ? "none" : partnerLabel(filters.partner);
   return html`
     <div class="toolbar">
       <${TextField} type="search" label="Order number or click ID" hideLabel placeholder="Order number or click ID"

@@ -1,9 +1,11 @@
+import { partnerLabel } from "../../lib/partner-names.js";
+
 // Each reason for a review has a label for lists, and an explanation for the sale's page. Partners see neither.
 const reasons = {
   invalid_click: { label: "Invalid click", explain: () => "This sale came from a click that was flagged as invalid." },
   late_partner: {
     label: "Link or coupon assigned later",
-    explain: ({ partner }) => `The link or coupon belonged to no partner when the buyer used it. It was given to ${partner || "one"} later.`,
+    explain: ({ partner }) => `The link or coupon belonged to no partner when the buyer used it. It was given to ${partnerLabel(partner) || "one"} later.`,
   },
   click_lost: {
     label: "Click no longer on record",
@@ -25,6 +27,7 @@ const reasons = {
     label: "Possibly added by hand",
     explain: () => "Someone added a sale with this order number but another amount. If it is the same order, reject the sale that was added by hand.",
   },
+  self_referral: { label: "Self-referral", explain: () => "The buyer gave the partner's own email address, or that of their payout account." },
 };
 
 /** reviewReasons returns { label, explanation } for each reason why a sale is or was held for review. */

@@ -1,6 +1,7 @@
 // These dialogs change a sale. Each function returns a promise that resolves to a true value once the sale has changed.
 import { patch, post } from "../../lib/api.js";
 import { amount } from "../../lib/format.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useState } from "../../lib/preact.js";
 import { confirmDialog, Dialog, openDialog } from "../../ui/dialog.js";
 import { Form, SelectField, useForm } from "../../ui/form.js";
@@ -52,7 +53,7 @@ function CorrectDialog({ sale, close }) {
         <${SelectField} name="status" label="Status" options=${statusOptions} />
         ${rejected && html`
           <${SelectField} name="rejection_reason" label="Reason" options=${[!reason && ["", "Don't give a reason"], ...reasonOptions]}
-            hint=${sale.partner && `${sale.partner} will see this reason on their partner page.`} />`}
+            hint=${sale.partner && `${partnerLabel(sale.partner)} will see this reason on their partner page.`} />`}
       <//>
     <//>`;
 }
@@ -69,8 +70,8 @@ export function confirmReview(sale, decision) {
   return confirmDialog({
     title: approves ? "Approve the commission?" : "Reject the commission?",
     body: approves
-      ? `${sale.partner} will earn the commission on this sale.`
-      : `${sale.partner} will earn nothing on this sale, and will see that the commission wasn't approved. The revenue still counts.`,
+      ? `${partnerLabel(sale.partner)} will earn the commission on this sale.`
+      : `${partnerLabel(sale.partner)} will earn nothing on this sale, and will see that the commission wasn't approved. The revenue still counts.`,
     action: approves ? "Approve" : "Reject",
     danger: !approves,
     run: () => post(salePath(sale, "/review"), { decision }),

@@ -1,5 +1,6 @@
 import { get } from "../../lib/api.js";
 import { linkName } from "../../lib/format.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { href, linkHref } from "../../lib/router.js";
 import { Badge, Empty, Loaded } from "../../ui/page.js";
@@ -63,7 +64,7 @@ export function SaleLink({ sale, user }) {
 }
 
 /** PartnerName names a partner, with a link to its page if the user may open that. */
-export const PartnerName = ({ name, user }) => (name && user.can.manage ? html`<a href=${href("partner", { name })}>${name}</a>` : name || "–");
+export const PartnerName = ({ name, user }) => (name && user.can.manage ? html`<a href=${href("partner", { name })}>${partnerLabel(name)}</a>` : name || "–");
 
 function columnsFor(sales, user) {
   const order = (sale) => (user.can.readClicks && !user.partner ? html`<a href=${saleHref(sale)}>${orderName(sale)}</a>` : orderName(sale));

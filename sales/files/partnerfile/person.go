@@ -1,0 +1,102 @@
+package partnerfile
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"turnout/admin/api"
+	"turnout/internal/advice"
+	"turnout/internal/sheet"
+	"turnout/sales/state/partners"
+)
+
+// parsePerson sets the email address, the note and the payout details of v.
+func (t *table) parsePerson(row *sheet.Row, v *api.ImportedPartner) (err error) {
+	text := func(field string) string {
+		cell := t.cell(row, field)
+		if cell.Err != nil {
+			err = advice.InField(field, cell.Err)
+		}
+		return strings.TrimSpace(cell.Text)
+	}
+	v.Email, v.Note = text("email"), text("note")
+	method, details := text("payout_method"), text("payout_details")
+	accounts := []partners.Payout{
+		{Method: partners.PayPal, Email: text("paypal")},
+		{Method: partners.Wise, Email: text("wise")},
+		{Method: partners.ByHand, Details: details},
+	}
+	switch service := strings.ToLower(method); {
+	case service == partners.PayPal || service == partners.Wise:
+		accounts = []partners.Payout{{Method: service, Email: cmp.Or(text(service), details)}}
+	case method != "" && details != "":
+		accounts = []partners.Payout{{Method: partners.ByHand, Details: method + ": " + details}}
+	case method != "":
+		accounts = []partners.Payout{{Method: partners.ByHand, Details: method}}
+	default:
+		accounts = slices.DeleteFunc(accounts, func(p partners.Payout) bool { return p.Email+p.Details == "" })
+	}
+	if len(accounts) > 1 {
+		return errors.New("the row has several ways to pay; keep one, or add a column for the payout method")
+	}
+	if len(accounts) == 1 {
+		v.Payout = &accounts[0]
+		v.Payout.Holder = text("account_holder")
+	}
+	return err
+}
+
+// nameOf returns the name of the row's partner. If the label has no Latin spelling, the name comes from the slug,
+// a coupon or a hash of the label. If no partner has that name, but one is displayed as the label, the row is that one's.
+func (p *Plan) nameOf(v *api.ImportedPartner) (string, error) {
+	name := latinName(v.Label)
+	if name == "" {
+		for _, text := range append([]string{v.Slug}, v.Coupons...) {
+			name = cmp.Or(name, latinName(text))
+		}
+		hash := sha256.Sum256([]byte(v.Label))
+		name = cmp.Or(name, fmt.Sprintf("partner-%x", hash[:3]))
+		// A coupon that has passed to someone else must not redirect the payments of its former owner.
+		if other := p.existing[name].Value.DisplayName; other != "" && !strings.EqualFold(other, v.Label) {
+			return "", advice.Newf("the partner %s already exists as %q; use that name, or another slug or coupon", name, other).WithCode(advice.NameTaken)
+		}
+	}
+	if _, exists := p.existing[name]; exists {
+		return name, nil
+	}
+	var namesakes []string
+	for other, e := range p.existing {
+		if strings.EqualFold(e.Value.DisplayName, v.Label) {
+			namesakes = append(namesakes, other)
+		}
+	}
+	if slices.Sort(namesakes); len(namesakes) > 1 {
+		return "", advice.Newf("several partners are called %q; write %s instead", v.Label, api.OneOf(namesakes)).WithCode(advice.NameTaken)
+	}
+	if len(namesakes) == 1 {
+		return namesakes[0], nil
+	}
+	return name, nil
+}
+
+// planUpdate plans to give the existing partner of v the details that its row has, if they differ.
+func (p *Plan) planUpdate(v *api.ImportedPartner, row partners.Person) {
+	e := p.existing[v.Name]
+	old, next := e.Value.Person, &e.Value.Person
+	next.DisplayName = cmp.Or(old.DisplayName, row.DisplayName)
+	next.Email, next.Note, next.Payout = cmp.Or(row.Email, old.Email), cmp.Or(row.Note, old.Note), cmp.Or(row.Payout, old.Payout)
+	if was, is := old.Payout, row.Payout; was != nil && is != nil {
+		is.Holder, is.Business = cmp.Or(is.Holder, was.Holder), was.Business
+		if *is != *was {
+			p.Notices = append(p.Notices, api.Notice{Line: v.Line, Notice: "this replaces the payout details of " + cmp.Or(next.DisplayName, v.Name), Times: 1})
+		}
+	}
+	if v.Updated = !reflect.DeepEqual(old, *next); v.Updated {
+		p.updates = append(p.updates, e)
+	}
+}

@@ -1,0 +1,38 @@
+package browser
+
+import "testing"
+
+func TestPartnerDetails(t *testing.T) {
+	n := startNode(t)
+	p := openPage(t)
+	p.signIn(n)
+	p.visit("partners", "No partners yet.")
+	p.click("Add partner")
+	p.fill("Name", "李娜")
+	p.fill("Coupons", "LINA10")
+	p.fill("Percentage", "10")
+	p.fill("Payout method", "PayPal")
+	p.fill("PayPal address", "paypal.me/li")
+	p.fill("Note", xssPayload)
+	p.click("Add partner")
+	p.waitFor(`find.control("PayPal address").ariaInvalid === "true"`)
+	p.fill("PayPal address", "li@x.example")
+	p.click("Add partner")
+	p.waitText("李娜", "lina10", "PayPal: li@x.example", xssPayload)
+	p.checkAccessibility("partner-details")
+
+	p.visit("partner-import", "Import partners")
+	p.fill("Or paste rows from a spreadsheet", "Name\tWise\tFollowers\n李娜\tna@x.example\t9\n")
+	p.waitText("Not imported: Followers", "payout details of 李娜")
+	p.click("Import 1 partner")
+	p.click("View partners")
+	p.click("李娜")
+	p.waitText("Wise: na@x.example", "Payout details changed")
+
+	p.click("Edit")
+	p.fill("Name", "<b>Li</b>")
+	p.click("Save")
+	p.waitText("Changes saved.", "<b>Li</b>", "Wise: na@x.example")
+	p.click("History")
+	p.waitText("the partner <b>Li</b>", "Payout details", "Replaced")
+}
