@@ -11,7 +11,7 @@ import (
 	"sync"
 )
 
-// Ports are divided into blocks, and each process reserves one block. All blocks are below 32768,
+// Ports are divided into blocks, and each process reserves its own. All blocks are below 32768,
 // where Linux's default ephemeral range starts.
 const (
 	firstPort = 10_000
@@ -19,12 +19,15 @@ const (
 	// blockSize is the number of ports in a block. A process reserves a block by listening on its
 	// first port.
 	blockSize = 1000
+	// maxBlocks is the number of blocks that a process uses up before it hands out a port again, which may
+	// still belong to a stopped node.
+	maxBlocks = 5
 )
 
 var state struct {
 	sync.Mutex
-	block net.Listener // kept open until the process exits, so that other processes use other blocks
-	next  int
+	blocks []net.Listener // kept open until the process exits, so that other processes use other blocks
+	next   int            // index of the next port within blocks
 }
 
 // Address returns an unused loopback address from a block of ports that is reserved for this
@@ -32,13 +35,13 @@ var state struct {
 func Address() string {
 	state.Lock()
 	defer state.Unlock()
-	if state.block == nil {
-		state.block = claimBlock()
-	}
-	start := state.block.Addr().(*net.TCPAddr).Port
-	for range blockSize {
-		state.next = state.next%(blockSize-1) + 1
-		if l, err := listen(start + state.next); err == nil {
+	for range maxBlocks * blockSize {
+		block, offset := state.next/blockSize, state.next%blockSize
+		state.next = (state.next + 1) % (maxBlocks * blockSize)
+		if block == len(state.blocks) {
+			state.blocks = append(state.blocks, claimBlock())
+		}
+		if l, err := listen(state.blocks[block].Addr().(*net.TCPAddr).Port + offset); err == nil {
 			l.Close()
 			return l.Addr().String()
 		}
