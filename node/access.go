@@ -22,9 +22,9 @@ import (
 const (
 	// tokenUseInterval is how often a node saves and shares the times at which tokens were used.
 	tokenUseInterval = time.Minute
-	// maxTokenUseSkew is how far in the future a token's last use may lie. A later time comes from a
+	// maxUseSkew is how far in the future the last use of a token or address may lie. A later time comes from a
 	// wrong clock, and would hide all real uses.
-	maxTokenUseSkew = 10 * time.Minute
+	maxUseSkew = 10 * time.Minute
 
 	// signOutInterval is how often a node tries again to report ended sessions to the other nodes.
 	signOutInterval = 5 * time.Second
@@ -45,7 +45,7 @@ func (n *Node) openAccess() (err error) {
 	n.addReloadable(n.adminTokens)
 	n.tokenUse = n.openGossip("token-use", tokenUseInterval, func(id string, used time.Time) bool {
 		_, exists := n.store.TokenByID(id)
-		return exists && used.Sub(n.dir.Retention.Latest()) < maxTokenUseSkew
+		return exists && used.Sub(n.dir.Retention.Latest()) < maxUseSkew
 	})
 	n.signOuts = n.openGossip("sign-outs", signOutInterval, func(_ string, until time.Time) bool { return n.dir.Retention.Now().Before(until) })
 	n.sessions = &session.Service{

@@ -125,6 +125,7 @@ type Node struct {
 
 	adminTokens *admintoken.Set
 	tokenUse    *gossip.Map // when each token was last used
+	senders     *gossip.Map // when each address last sent a valid order or postback
 	signOuts    *gossip.Map // finished sign-ins and ended sessions
 	sessions    *session.Service
 

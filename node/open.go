@@ -51,6 +51,7 @@ func openNode(ctx context.Context, o *config.Options, version string, logger *sl
 		n.openCertificates,
 		n.openStores,
 		n.openRedirect,
+		n.openSenders,
 		n.openHTTP3,
 		n.openBackups,
 		n.openTargetCheck,

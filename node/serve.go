@@ -140,6 +140,7 @@ func (n *Node) components(hangup <-chan os.Signal) *group {
 	g.addLoop("sessions", n.sessions.Run)
 	g.addLoop("use of tokens", n.tokenUse.Run)
 	g.addLoop("sign-outs", n.signOuts.Run)
+	g.addLoop("senders of orders", n.shareSenders)
 	g.addLoop("retention time", n.dir.Retention.Run)
 	g.addLoop("click ids", n.signer.Run)
 	g.addLoop("log of postbacks", n.postbackLog.Run)

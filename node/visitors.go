@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"math"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"turnout/node/certificates"
+	"turnout/node/datadir"
 	"turnout/node/geoip"
 	"turnout/node/publicsite"
 	"turnout/raftstore/state/limits"
@@ -107,14 +109,19 @@ func (n *Node) openHTTP3() error {
 		return nil
 	}
 	n.cleanups = append(n.cleanups, func() error { return ignoreError(socket.Close(), net.ErrClosed) })
-	n.http3, err = h3.New(socket, n.redirect, n.certificates)
+	secret, err := datadir.ReadOrCreate(n.dir.File("http3.key"), rand.Text())
+	if err != nil {
+		n.logger.Warn("can't keep a key for HTTP/3, so open connections will time out after a crash", "error", err)
+		secret = rand.Text()
+	}
+	n.http3, err = h3.New(socket, n.redirect, n.certificates, secret)
 	return err
 }
 
 // describeOverload returns how many visitors this node is turning away and how many cores it lacks, or
 // "" if it is not overloaded.
 func (n *Node) describeOverload() string {
-	s := n.redirect.Overload()
+	s := n.redirect.Overload().Status(time.Now())
 	if s.Lost == 0 {
 		return ""
 	}
@@ -125,26 +132,27 @@ func (n *Node) describeOverload() string {
 func (n *Node) redirectOptions() (ro redirect.Options, err error) {
 	o := n.options
 	ro = redirect.Options{
-		Logger:         n.logger.With("component", "redirect"),
-		IDs:            n.signer.IDs,
-		Secrets:        n.store.Secrets,
-		Limits:         limits.Of(n.store).Leases(),
-		TrustedProxies: o.Parsed.TrustedProxies,
-		OwnAddresses:   o.Parsed.OwnAddresses,
-		ProxyProtocol:  o.ProxyProtocol,
-		NoFastPath:     !o.FastPath,
-		AppendBlocks:   n.clicks.AppendWaitsForDisk(),
-		Locator:        n.geoDatabases,
-		CountryHeader:  o.CountryHeader,
-		Stalled:        n.clicks.Stalled,
-		Stale:          n.checkLeaderContact,
-		Fraud:          n.fraud,
-		Broken:         targets.Of(n.store).WhyBroken,
-		Postbacks:      n.postbackHandler,
-		PostbackLog:    n.postbackLog,
-		Stores:         n.storeEvents,
-		Ready:          n.checkVisitorsReady,
-		Certificates:   n.certificates,
+		Logger:          n.logger.With("component", "redirect"),
+		IDs:             n.signer.IDs,
+		Secrets:         n.store.Secrets,
+		Limits:          limits.Of(n.store).Leases(),
+		TrustedProxies:  o.Parsed.TrustedProxies,
+		OwnAddresses:    o.Parsed.OwnAddresses,
+		ProxyProtocol:   o.ProxyProtocol,
+		NoFastPath:      !o.FastPath,
+		CheapHandshakes: o.CheapHandshakes,
+		AppendBlocks:    n.clicks.AppendWaitsForDisk(),
+		Locator:         n.geoDatabases,
+		CountryHeader:   o.CountryHeader,
+		Stalled:         n.clicks.Stalled,
+		Stale:           n.checkLeaderContact,
+		Fraud:           n.fraud,
+		Broken:          targets.Of(n.store).WhyBroken,
+		Postbacks:       n.postbackHandler,
+		PostbackLog:     n.postbackLog,
+		Stores:          n.storeEvents,
+		Ready:           n.checkVisitorsReady,
+		Certificates:    n.certificates,
 	}
 	if n.tlsListener != nil {
 		if _, ro.TLSPort, err = net.SplitHostPort(n.tlsListener.Addr().String()); err != nil {

@@ -209,8 +209,9 @@ func expired(cert *tls.Certificate, now time.Time) bool {
 // extensionEarlyData is the TLS extension with which a client announces 0-RTT data (RFC 8446).
 const extensionEarlyData = 42
 
-// config returns the TLS configuration of a listener.
-func (c *Certificates) config() *tls.Config {
+// config returns the TLS configuration of a listener. cheap reports whether a handshake for a server name
+// should use X25519 alone, and issue no session ticket.
+func (c *Certificates) config(cheap func(name string) bool) *tls.Config {
 	config := &tls.Config{
 		GetCertificate: c.Choose,
 		MinVersion:     tls.VersionTLS12,
@@ -222,9 +223,16 @@ func (c *Certificates) config() *tls.Config {
 	// 8446, appendix D.3).
 	tls12 := config.Clone()
 	tls12.MaxVersion = tls.VersionTLS12
+	classic := config.Clone()
+	classic.CurvePreferences, classic.SessionTicketsDisabled = []tls.CurveID{tls.X25519}, true
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if slices.Contains(hello.Extensions, extensionEarlyData) {
 			return tls12, nil
+		}
+		// Browsers send key shares for both. Other clients may have none for X25519, or resume a TLS 1.2
+		// session, which is cheaper still.
+		if cheap(hello.ServerName) && slices.Contains(hello.SupportedCurves, tls.X25519MLKEM768) && slices.Contains(hello.SupportedCurves, tls.X25519) {
+			return classic, nil
 		}
 		return nil, nil
 	}

@@ -51,6 +51,10 @@ func (s *Server) advertiseHTTP3(c *conn, r *request) {
 	if c.tls == nil || r.proxied || !s.http3.Load() {
 		return
 	}
+	if s.overload.CheapHandshakes() {
+		r.altSvc = append(r.altSvc[:0], "clear"...)
+		return
+	}
 	port := []byte(":443")
 	if i := bytes.LastIndexByte(r.headers.host, ':'); i >= 0 && i+1 < len(r.headers.host) && visitor.IsPort(r.headers.host[i:]) {
 		port = r.headers.host[i:]

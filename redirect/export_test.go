@@ -1,10 +1,14 @@
 package redirect
 
 import (
+	"context"
 	"crypto/tls"
 	"net/netip"
 	"testing"
 	"time"
+
+	"turnout/internal/retry"
+	"turnout/redirect/overload"
 )
 
 // SetHeadGrace sets headGrace until the test ends.
@@ -22,7 +26,7 @@ func SetLingerTime(t testing.TB, d time.Duration) {
 }
 
 // Config returns the TLS configuration of a listener that uses c.
-func (c *Certificates) Config() *tls.Config { return c.config() }
+func (c *Certificates) Config() *tls.Config { return c.config(func(string) bool { return false }) }
 
 // FasthttpConns returns the number of connections that fasthttp is serving.
 func (s *Server) FasthttpConns() int { return int(s.http.GetCurrentConcurrency()) }
@@ -85,3 +89,10 @@ var GuessTarget = guessTarget
 
 // CountControls exports countControls for tests.
 var CountControls = countControls
+
+// Overwhelm makes the server believe that it keeps turning visitors away, until ctx is done.
+func (s *Server) Overwhelm(ctx context.Context) {
+	for port := s.overload.AddPort(overload.HTTPS, nil); retry.Sleep(ctx, 10*time.Millisecond); {
+		port.Rejected()
+	}
+}

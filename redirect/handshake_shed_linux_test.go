@@ -34,7 +34,7 @@ func TestShed(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				monitor := overload.NewMonitor(slog.New(slog.DiscardHandler))
+				monitor := overload.NewMonitor(slog.New(slog.DiscardHandler), false)
 				defer monitor.Close()
 				l := &listener{server: &Server{options: Options{ProxyProtocol: tt.proxy}}, port: monitor.AddPort(overload.HTTPS, nil)}
 				l.port.Prioritize(netip.MustParseAddr(sender), overload.PostbackSender)

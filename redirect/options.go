@@ -176,6 +176,9 @@ type Options struct {
 	// NoFastPath makes fasthttp serve every connection instead of the event loops in loop_linux.go.
 	// The server then has no protection against overload on TCP.
 	NoFastPath bool
+	// CheapHandshakes lets an overloaded server send visitors from HTTP/3 to TCP, and leave out the
+	// post-quantum key exchange.
+	CheapHandshakes bool
 	// AppendBlocks must be set if the Appender may block. The loops then only admit connections and
 	// run their handshakes, and leave every request to fasthttp.
 	AppendBlocks bool

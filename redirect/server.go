@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -76,7 +77,7 @@ func New(o Options, lookup Lookup, log Appender) (*Server, error) {
 		masker:     masker,
 		classifier: visitor.NewClassifier(),
 		conns:      newRegistry(o),
-		overload:   overload.NewMonitor(o.Logger),
+		overload:   overload.NewMonitor(o.Logger, o.CheapHandshakes),
 		metrics:    newMetrics(),
 		misses:     missBudget{perSecond: uint64(max(o.MissBudget, 0))},
 		listeners:  make(map[*listener]struct{}),
@@ -110,7 +111,7 @@ func (s *Server) Serve(ln net.Listener) error { return s.serve(ln, nil) }
 
 // ServeTLS is like Serve, but uses TLS with the certificates in certs.
 func (s *Server) ServeTLS(ln net.Listener, certs *Certificates) error {
-	return s.serve(ln, certs.config())
+	return s.serve(ln, certs.config(s.prefersCheapHandshake))
 }
 
 func (s *Server) serve(ln net.Listener, config *tls.Config) error {
@@ -253,8 +254,17 @@ func (s *Server) SetDraining(draining bool) {
 	}
 }
 
-// Overload returns how many visitors the server is turning away for lack of CPU time.
-func (s *Server) Overload() overload.Status { return s.overload.Status(time.Now()) }
+// Overload returns the monitor of the server's ports.
+func (s *Server) Overload() *overload.Monitor { return s.overload }
+
+// prefersCheapHandshake reports whether a TLS connection for the server name should save CPU time. That is never
+// the case for a host on which people sign in, nor without a name, since the host is then unknown.
+func (s *Server) prefersCheapHandshake(name string) bool {
+	if !s.overload.CheapHandshakes() || name == "" {
+		return false
+	}
+	return !s.hasSignIn(strings.ToLower(name))
+}
 
 // clock returns the current time, using Options.Now if it is set.
 func (s *Server) clock() time.Time {

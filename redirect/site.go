@@ -25,7 +25,7 @@ type Site interface {
 	// request, and must neither block nor allocate.
 	Host() string
 	// Publishes reports whether host has a page at base, which is [link.ConsolePath] or [link.PartnerPagePath].
-	// It is called only for requests with such a path.
+	// It is called for requests with such a path, and for handshakes under overload. It must not block.
 	Publishes(host []byte, base string) bool
 	// Serve responds to a request that was made over HTTPS. It is never called by an event loop, so it
 	// may wait for disks and other nodes. It must limit its own concurrency.
@@ -72,6 +72,13 @@ func (b siteBody) Close() error {
 func (s *Server) isForSite(r *request) bool {
 	return s.options.Site != nil && len(r.host) > 0 &&
 		(string(r.host) == s.options.Site.Host() || reserved(r.target.path) && s.siteBase(r) != "")
+}
+
+// hasSignIn reports whether host has any of the site's pages.
+func (s *Server) hasSignIn(host string) bool {
+	site := s.options.Site
+	return site != nil &&
+		(host == site.Host() || site.Publishes([]byte(host), link.ConsolePath) || site.Publishes([]byte(host), link.PartnerPagePath))
 }
 
 // siteBase returns the path of the published page that r is for, or "" if there is none.

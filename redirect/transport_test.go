@@ -43,7 +43,7 @@ func serveSecure(t *testing.T, n *node, names ...string) *secureNode {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s.http3, err = h3.New(socket, n.Server, certs); err != nil {
+	if s.http3, err = h3.New(socket, n.Server, certs, "secret"); err != nil {
 		t.Fatal(err)
 	}
 	s.quicAddr = socket.LocalAddr().String()

@@ -17,19 +17,20 @@ import (
 type Options struct {
 	config string
 
-	Listen        string
-	ListenTLS     string
-	HTTP3         bool
-	tlsCert       []string
-	tlsKey        []string
-	DNSCommand    string
-	trustedProxy  []string
-	ownAddress    []string
-	ProxyProtocol bool
-	FastPath      bool
-	GeoIP         string
-	ASN           string
-	CountryHeader string
+	Listen          string
+	ListenTLS       string
+	HTTP3           bool
+	tlsCert         []string
+	tlsKey          []string
+	DNSCommand      string
+	trustedProxy    []string
+	ownAddress      []string
+	ProxyProtocol   bool
+	FastPath        bool
+	CheapHandshakes bool
+	GeoIP           string
+	ASN             string
+	CountryHeader   string
 
 	Admin     string
 	AdminCert string
@@ -108,6 +109,7 @@ func (o *Options) Register(f *pflag.FlagSet) {
 	f.StringArrayVar(&o.trustedProxy, "trusted-proxy", nil, "`CIDR` of proxies whose X-Forwarded-For or PROXY header is trusted; repeatable")
 	f.StringArrayVar(&o.ownAddress, "own-address", nil, "`CIDR` of your own network: clicks from there are logged as invalid and not counted; repeatable")
 	f.BoolVar(&o.ProxyProtocol, "proxy-protocol", false, "expect a PROXY header, version 1 or 2, on every visitor's connection; needs --trusted-proxy")
+	f.BoolVar(&o.CheapHandshakes, "cheap-handshakes", true, "while overloaded, send visitors from HTTP/3 to TCP, and leave out the post-quantum key exchange on hosts where no one signs in")
 	f.BoolVar(&o.FastPath, "fast-path", true, "serve TCP connections in event loops, which are faster and handle overload (Linux only); false uses the full HTTP server for all")
 	f.StringVar(&o.GeoIP, "geoip", "", "mmdb `file` that maps addresses to countries, and optionally regions and cities; reloaded when it changes (default: the cluster's download, or the bundled database)")
 	f.StringVar(&o.ASN, "asn", "", "mmdb `file` that maps addresses to networks (autonomous systems); reloaded when it changes")

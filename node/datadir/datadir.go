@@ -46,6 +46,8 @@ const (
 //	admin.token       token for the node's admin API
 //	token-use         when each of the cluster's tokens was last used
 //	sign-outs         finished sign-ins and ended sessions of single sign-on
+//	senders           addresses that have sent valid orders or postbacks
+//	http3.key         secret key for resetting the HTTP/3 connections of an earlier process
 //	ip.key            secret key for --ip-privacy hash
 //	certificates.key  keys that encrypt the cluster's certificates and secrets
 //	click-ids         limit up to which click IDs are reserved

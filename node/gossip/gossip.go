@@ -85,6 +85,17 @@ func (m *Map) Get(key string) (t time.Time, ok bool) {
 	return time.Unix(seconds, 0).UTC(), ok
 }
 
+// All returns a copy of the entries.
+func (m *Map) All() map[string]time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := make(map[string]time.Time, len(m.times))
+	for key, seconds := range m.times {
+		all[key] = time.Unix(seconds, 0).UTC()
+	}
+	return all
+}
+
 // Set sets the time of key and reports whether the key is new. It accesses neither the disk nor the
 // network.
 func (m *Map) Set(key string, t time.Time) (added bool) {

@@ -58,7 +58,7 @@ func TestGateAdmitsEachAttemptOnceWhileTheCPUIsBusy(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	monitor := overload.NewMonitor(slog.New(slog.DiscardHandler))
+	monitor := overload.NewMonitor(slog.New(slog.DiscardHandler), false)
 	defer monitor.Close()
 	g := newGate(socket, monitor.AddPort(overload.HTTP3, nil))
 

@@ -7,6 +7,7 @@ package h3
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -72,7 +73,10 @@ func infoOf(ctx context.Context) *connInfo { return ctx.Value(connInfoKey{}).(*c
 
 // New returns a server that accepts HTTP/3 connections on socket and passes their requests to
 // redirects. The caller must call Serve, and later Shutdown to close the socket.
-func New(socket *net.UDPConn, redirects *redirect.Server, certs *redirect.Certificates) (*Server, error) {
+//
+// If the previous process had the same resetSecret, its clients learn at once that their connections are gone,
+// instead of waiting for a timeout. No other node may know that secret (RFC 9000, section 21.11).
+func New(socket *net.UDPConn, redirects *redirect.Server, certs *redirect.Certificates, resetSecret string) (*Server, error) {
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return nil, fmt.Errorf("serve HTTP/3: %w", err)
@@ -82,7 +86,10 @@ func New(socket *net.UDPConn, redirects *redirect.Server, certs *redirect.Certif
 	s := &Server{endpoint: endpoint, options: o, gate: newGate(socket, endpoint.Port())}
 	// http3.Server.IdleTimeout is not set, because its timer keeps closed connections in memory.
 	s.http = &http3.Server{Handler: s, MaxHeaderBytes: 2 * o.ReadBufferSize, ReadHeaderTimeout: o.ReadTimeout}
-	s.transport = &quic.Transport{Conn: s.gate, ConnectionIDLength: overload.ConnectionIDLength, ConnContext: s.newConnContext}
+	s.transport = &quic.Transport{
+		Conn: s.gate, ConnectionIDLength: overload.ConnectionIDLength, ConnContext: s.newConnContext,
+		StatelessResetKey: new(quic.StatelessResetKey(sha256.Sum256([]byte(resetSecret)))),
+	}
 	s.listener, err = s.transport.Listen(&tls.Config{GetCertificate: certs.Choose, NextProtos: []string{http3.NextProtoH3}}, &quic.Config{
 		HandshakeIdleTimeout:           o.ReadTimeout,
 		MaxIdleTimeout:                 idleTimeout,

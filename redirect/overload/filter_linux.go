@@ -68,29 +68,34 @@ const (
 	ipv6Payload  = ipHeader + 40
 )
 
+// spread is an odd constant. Multiplying by it spreads numbers that are close together.
+const spread = 0x9e3779b1
+
 // program returns a BPF program that admits the given share of the connection attempts. The program
 // also admits all packets from the exempt addresses, and the rare packets that have IPv4 options or
 // IPv6 extension headers.
 func (f filter) program(share float64, exempt []netip.Addr) []bpf.Instruction {
-	var exempt4, exempt6 []bpf.Instruction
+	// The two words of an IPv6 prefix are hashed into one, so that each address needs only one instruction.
+	// Older kernels limit a socket's filters to 20 KB.
+	var words4, words6 []uint32
 	for _, a := range exempt {
-		b := a.AsSlice()
-		if a.Is4() {
-			exempt4 = append(exempt4, skipIf(bpf.JumpNotEqual, binary.BigEndian.Uint32(b), 1), f.admit)
-			continue
+		if b := a.AsSlice(); a.Is4() {
+			words4 = append(words4, binary.BigEndian.Uint32(b))
+		} else {
+			words6 = append(words6, binary.BigEndian.Uint32(b)*spread^binary.BigEndian.Uint32(b[4:]))
 		}
-		exempt6 = append(exempt6,
-			load(ipv6Source, 4), skipIf(bpf.JumpNotEqual, binary.BigEndian.Uint32(b), 3),
-			load(ipv6Source+4, 4), skipIf(bpf.JumpNotEqual, binary.BigEndian.Uint32(b[4:]), 1), f.admit)
 	}
+	exempt4 := append([]bpf.Instruction{load(ipv4Source, 4)}, f.admitAny(words4)...)
+	exempt6 := append([]bpf.Instruction{
+		load(ipv6Source, 4), bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: spread}, bpf.TAX{}, load(ipv6Source+4, 4), bpf.ALUOpX{Op: bpf.ALUOpXor},
+	}, f.admitAny(words6)...)
 	sample := func(header uint32) []bpf.Instruction {
-		// Multiplying by an odd constant spreads sequence numbers that are close together.
 		return []bpf.Instruction{
-			load(header+f.random, 4), bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: 0x9e3779b1},
+			load(header+f.random, 4), bpf.ALUOpConstant{Op: bpf.ALUOpMul, Val: spread},
 			skipIf(bpf.JumpGreaterThan, uint32(share*math.MaxUint32), 1), f.admit, f.drop,
 		}
 	}
-	v4 := slices.Concat(f.attempt(ipv4Payload, f.admit), []bpf.Instruction{load(ipv4Source, 4)}, exempt4, sample(ipv4Payload))
+	v4 := slices.Concat(f.attempt(ipv4Payload, f.admit), exempt4, sample(ipv4Payload))
 	v6 := slices.Concat([]bpf.Instruction{
 		bpf.ALUOpConstant{Op: bpf.ALUOpShiftRight, Val: 4}, skipIf(bpf.JumpEqual, 6, 1), f.admit,
 		load(ipv6Protocol, 1), skipIf(bpf.JumpEqual, unix.IPPROTO_TCP, 2), skipIf(bpf.JumpEqual, unix.IPPROTO_UDP, 1), f.admit,
@@ -98,6 +103,17 @@ func (f filter) program(share float64, exempt []netip.Addr) []bpf.Instruction {
 
 	const plainIPv4 = 0x45 // version 4, with a header of five words
 	return slices.Concat([]bpf.Instruction{load(ipHeader, 1), skipIf(bpf.JumpEqual, plainIPv4, 1), bpf.Jump{Skip: uint32(len(v4))}}, v4, v6)
+}
+
+// admitAny returns instructions that admit a packet if the accumulator equals one of the words.
+func (f filter) admitAny(words []uint32) (program []bpf.Instruction) {
+	for chunk := range slices.Chunk(words, math.MaxUint8) { // the longest conditional jump
+		for i, word := range chunk {
+			program = append(program, skipIf(bpf.JumpEqual, word, uint8(len(chunk)-i)))
+		}
+		program = append(program, bpf.Jump{Skip: 1}, f.admit)
+	}
+	return program
 }
 
 func load(offset uint32, size int) bpf.Instruction { return bpf.LoadAbsolute{Off: offset, Size: size} }

@@ -23,6 +23,10 @@ const (
 	// reportFor is how long overload is reported after the last visitor was turned away.
 	reportFor = 10 * time.Second
 
+	// cheapFor is how long handshakes stay cheap after the last sign of overload. Cheap handshakes may
+	// themselves end the overload, so this is also how often a node tries the full ones again.
+	cheapFor = 10 * time.Second
+
 	// decay is the factor by which old measurements are multiplied at each step, so that a [Status]
 	// reflects the last few seconds.
 	decay = 0.97
@@ -36,18 +40,27 @@ type Monitor struct {
 	done    chan struct{}
 	wg      sync.WaitGroup
 
-	mu       sync.Mutex // guards the following fields
-	ports    []*Port
-	closed   bool
-	lastLoss time.Time
+	priorities priorities // the addresses that have priority on all ports
+	allowCheap bool
+	cheap      atomic.Bool // the result of CheapHandshakes
+
+	mu         sync.Mutex // guards the following fields
+	ports      []*Port
+	closed     bool
+	lastLoss   time.Time
+	cheapUntil time.Time
 	// These sums cover the current period of overload. They are multiplied by decay at each step.
 	served, lost, cpuSeconds, seconds float64
 }
 
-// NewMonitor returns a monitor without ports.
-func NewMonitor(logger *slog.Logger) *Monitor {
-	return &Monitor{logger: logger, done: make(chan struct{})}
+// NewMonitor returns a monitor without ports. Unless allowCheap is set, [Monitor.CheapHandshakes] is always false.
+func NewMonitor(logger *slog.Logger, allowCheap bool) *Monitor {
+	return &Monitor{logger: logger, allowCheap: allowCheap, done: make(chan struct{})}
 }
+
+// CheapHandshakes reports whether the node is so short of CPU time that visitors should get the cheapest kind of
+// connection. Meanwhile, the kernel drops all new HTTP/3 connections that have no priority.
+func (m *Monitor) CheapHandshakes() bool { return m.cheap.Load() }
 
 // AddPort starts tracking a listening socket and returns its Port. If conn is nil, no filter can be
 // attached to the port.
@@ -135,7 +148,11 @@ func (m *Monitor) step(now time.Time, elapsed, cpu time.Duration) bool {
 		m.served, m.lost = m.served*decay+served, m.lost*decay+lost
 		m.cpuSeconds, m.seconds = m.cpuSeconds*decay+cpu.Seconds(), m.seconds*decay+elapsed.Seconds()
 	}
-	active := lost > 0 || slices.ContainsFunc(m.ports, (*Port).needsWatching)
+	if m.allowCheap && (lost > 0 || slices.ContainsFunc(m.ports, (*Port).fallingBehind)) {
+		m.cheapUntil = now.Add(cheapFor)
+	}
+	m.cheap.Store(now.Before(m.cheapUntil))
+	active := lost > 0 || m.cheap.Load() || slices.ContainsFunc(m.ports, (*Port).needsWatching)
 	m.running.Store(active || m.closed)
 	return active
 }
@@ -171,6 +188,8 @@ var (
 		"New connections that are waiting for CPU time.", []string{"protocol"}, nil)
 	descMissing = prometheus.NewDesc("turnout_redirect_missing_cores",
 		"Estimated number of additional cores that the node needs to serve all visitors. It is 0 unless the node is overloaded.", nil, nil)
+	descCheap = prometheus.NewDesc("turnout_redirect_cheap_handshakes",
+		"1 while an overloaded node sends visitors from HTTP/3 to TCP and leaves out the post-quantum key exchange.", nil, nil)
 )
 
 // Describe implements [prometheus.Collector].
@@ -178,6 +197,7 @@ func (m *Monitor) Describe(ch chan<- *prometheus.Desc) {
 	ch <- descLost
 	ch <- descQueued
 	ch <- descMissing
+	ch <- descCheap
 }
 
 // Collect implements [prometheus.Collector].
@@ -198,4 +218,9 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(descQueued, prometheus.GaugeValue, t.waiting, name)
 	}
 	ch <- prometheus.MustNewConstMetric(descMissing, prometheus.GaugeValue, m.Status(time.Now()).MissingCores)
+	cheap := 0.0
+	if m.CheapHandshakes() {
+		cheap = 1
+	}
+	ch <- prometheus.MustNewConstMetric(descCheap, prometheus.GaugeValue, cheap)
 }

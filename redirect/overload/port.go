@@ -57,10 +57,10 @@ type socket interface {
 
 // A Port tracks the load on one listening socket. Its methods are safe for concurrent use.
 type Port struct {
-	monitor    *Monitor
-	protocol   Protocol
-	socket     socket
-	priorities priorities
+	monitor  *Monitor
+	protocol Protocol
+	socket   socket
+	checkers priorities // the health checkers; the monitor has the other roles
 
 	lastExpiry atomic.Int64 // when a queue entry last expired, in Unix nanoseconds
 	queueLimit atomic.Int64 // the threshold for QueuesFull, or 0 if the port is not flooded
@@ -76,7 +76,7 @@ type Port struct {
 	// connections arrived than were served.
 	surplusTicks int
 	// share is the fraction of connection attempts that the filter admits. It is 1 if there is no
-	// filter.
+	// filter, and 0 only while HTTP/3 visitors are sent to TCP.
 	share    float64
 	capacity float64 // moving average of the connections served per tick
 	closed   bool
@@ -127,16 +127,28 @@ func (p *Port) Queued() int {
 func (p *Port) Watch() { p.monitor.start() }
 
 // Prioritize gives priority to future connections from address a, which has just been seen in the
-// given role.
-func (p *Port) Prioritize(a netip.Addr, role Role) { p.priorities.add(a, role, time.Now()) }
+// given role. A health checker gets it only on this port, so that the filters of the others still apply
+// to a load balancer.
+func (p *Port) Prioritize(a netip.Addr, role Role) {
+	if role == HealthChecker {
+		p.checkers.add(a, role, time.Now())
+	} else {
+		p.monitor.priorities.add(a, role, time.Now())
+	}
+}
 
 // HasPriority reports whether connections from address a should be served first.
-func (p *Port) HasPriority(a netip.Addr, now time.Time) bool { return p.priorities.contains(a, now) }
+func (p *Port) HasPriority(a netip.Addr, now time.Time) bool {
+	return p.checkers.contains(a, now) || p.monitor.priorities.contains(a, now)
+}
 
 // needsWatching reports whether the port has a backlog or is still limiting new connections.
 func (p *Port) needsWatching() bool {
 	return p.share < 1 || p.last.backlog >= minBacklog || p.queueLimit.Load() > 0
 }
+
+// fallingBehind reports whether the port's backlog keeps growing.
+func (p *Port) fallingBehind() bool { return p.surplusTicks >= engageAfter }
 
 func (p *Port) sample() sample {
 	backlog, full := p.socket.backlog()
@@ -153,6 +165,18 @@ func (p *Port) adjust(now time.Time, ticks float64) (served, lost float64) {
 	drops := float64(max(int32(s.drops-p.last.drops), 0)) // the counter wraps, and is reset when the socket closes
 	otherDrops := float64(max(int32(s.otherDrops-p.last.otherDrops), 0))
 	p.last = s
+
+	// The visitors that are dropped here are not lost, because their browsers connect over TCP.
+	if divert := p.protocol == HTTP3 && p.monitor.CheapHandshakes() && !p.failed; divert || p.share == 0 {
+		p.surplusTicks = 0
+		p.queueLimit.Store(0)
+		if divert {
+			p.setShare(0, now)
+		} else {
+			p.setShare(1, now)
+		}
+		return served, rejected
+	}
 
 	// Estimate the dropped visitors in two ways and use the lower result. The kernel's count is too
 	// high because it includes retransmissions. The estimate based on p.share is too high if most
@@ -175,7 +199,7 @@ func (p *Port) adjust(now time.Time, ticks float64) (served, lost float64) {
 	if p.surplusTicks++; !backedUp || admitted <= served && !s.full {
 		p.surplusTicks = 0
 	}
-	if p.share < 1 || p.surplusTicks >= engageAfter && (float64(s.backlog) > burstTicks*p.capacity || s.full) {
+	if p.share < 1 || p.fallingBehind() && (float64(s.backlog) > burstTicks*p.capacity || s.full) {
 		p.setShare(p.nextShare(admitted/ticks, drops/ticks, float64(s.backlog)), now)
 	}
 	// Reject on arrival only if the filter can't hold the connections back. Otherwise let them queue,
@@ -218,7 +242,7 @@ func (p *Port) setShare(share float64, now time.Time) {
 	if share == 1 && p.share == 1 || p.closed {
 		return
 	}
-	if err := p.socket.filter(share, p.priorities.list(now)); err != nil {
+	if err := p.socket.filter(share, append(p.checkers.list(now), p.monitor.priorities.list(now)...)); err != nil {
 		if !p.failed {
 			p.monitor.logger.Warn("can't filter connections in the kernel; heavy overload will reduce throughput",
 				"protocol", p.protocol.String(), "error", err)

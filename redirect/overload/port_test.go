@@ -187,3 +187,33 @@ func TestPriorityLaneDoesNotFillTheQueues(t *testing.T) {
 		t.Error("the queues are not full at their limit")
 	}
 }
+
+func TestOverloadSendsHTTP3VisitorsToTCP(t *testing.T) {
+	for _, allowed := range []bool{true, false} {
+		tcp, udp := newSimulation(HTTPS), &simulation{share: 1}
+		m := tcp.port.monitor
+		m.allowCheap = allowed
+		port := m.addPort(HTTP3, udp)
+		check := func(when string, want bool) {
+			t.Helper()
+			if got := m.CheapHandshakes(); got != want {
+				t.Errorf("allowed %t, %s: cheap handshakes = %t, want %t", allowed, when, got, want)
+			}
+			if want && udp.share != 0 || !want && udp.share != 1 {
+				t.Errorf("allowed %t, %s: the UDP port admits a share of %v", allowed, when, udp.share)
+			}
+		}
+		tcp.run(0.9, 3000, false)
+		check("below the capacity", false)
+		tcp.run(2, 1000, false)
+		check("overloaded", allowed)
+		udp.dropped += 1000
+		for tcp.watched {
+			tcp.run(0, 100, false)
+		}
+		check("afterwards", false)
+		if n := port.dropped.Load(); n != 0 {
+			t.Errorf("%d visitors who were sent to TCP count as lost", n)
+		}
+	}
+}

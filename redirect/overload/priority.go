@@ -19,11 +19,11 @@ const (
 )
 
 // maxPerRole limits the number of priority addresses of each role, so that they fit in a socket
-// filter.
-const maxPerRole = 64
+// filter. A hosted store sends from many addresses, which must not displace the other senders.
+var maxPerRole = [...]int{HealthChecker: 64, PostbackSender: 512, ConsoleUser: 64}
 
 // roleLifetime is how long an address keeps each role after its last request in that role.
-var roleLifetime = [...]time.Duration{HealthChecker: 5 * time.Minute, PostbackSender: 7 * 24 * time.Hour, ConsoleUser: 30 * 24 * time.Hour}
+var roleLifetime = [...]time.Duration{HealthChecker: 5 * time.Minute, PostbackSender: 90 * 24 * time.Hour, ConsoleUser: 30 * 24 * time.Hour}
 
 // priorities holds the addresses whose connections are served first. The content of a connection is
 // unknown before its handshake, so earlier requests from the same address are the only guide.
@@ -40,12 +40,12 @@ func network(a netip.Addr) netip.Addr {
 	return a
 }
 
-// add assigns a role to address a. If the role's table is full, the least recently seen entry is
-// evicted.
+// add assigns a role to address a, which was seen in that role at the given time. If the role's table is
+// full, the least recently seen entry is evicted.
 //
 // Anyone can request a health check, and strangers must not displace the load balancer. Therefore
 // only a private address may evict a health checker that has not expired.
-func (p *priorities) add(a netip.Addr, role Role, now time.Time) {
+func (p *priorities) add(a netip.Addr, role Role, seen time.Time) {
 	if !a.IsValid() {
 		return
 	}
@@ -56,19 +56,28 @@ func (p *priorities) add(a netip.Addr, role Role, now time.Time) {
 		p.expiry[role] = make(map[netip.Addr]time.Time)
 	}
 	table := p.expiry[role]
-	if _, known := table[a]; !known && len(table) == maxPerRole {
-		var oldest netip.Addr
-		for b, expiry := range table {
-			if !oldest.IsValid() || expiry.Before(table[oldest]) {
-				oldest = b
-			}
-		}
-		if role == HealthChecker && now.Before(table[oldest]) && !a.IsPrivate() {
+	if oldest, full := p.displacedBy(a, role); full {
+		if role == HealthChecker && seen.Before(table[oldest]) && !a.IsPrivate() {
 			return
 		}
 		delete(table, oldest)
 	}
-	table[a] = now.Add(roleLifetime[role])
+	table[a] = seen.Add(roleLifetime[role])
+}
+
+// displacedBy returns the entry that has to make room for a, if any. The caller must hold p.mu.
+func (p *priorities) displacedBy(a netip.Addr, role Role) (oldest netip.Addr, full bool) {
+	table := p.expiry[role]
+	if _, known := table[a]; known || len(table) < maxPerRole[role] {
+		return oldest, false
+	}
+	var first time.Time
+	for b, expiry := range table {
+		if !oldest.IsValid() || expiry.Before(first) {
+			oldest, first = b, expiry
+		}
+	}
+	return oldest, true
 }
 
 func (p *priorities) contains(a netip.Addr, now time.Time) bool {
@@ -91,3 +100,27 @@ func (p *priorities) list(now time.Time) []netip.Addr {
 	}
 	return all
 }
+
+// Senders returns the addresses in the role [PostbackSender], and when each was last seen. They may have expired.
+func (m *Monitor) Senders() map[netip.Addr]time.Time {
+	m.priorities.mu.RLock()
+	defer m.priorities.mu.RUnlock()
+	senders := make(map[netip.Addr]time.Time)
+	for a, expiry := range m.priorities.expiry[PostbackSender] {
+		senders[a] = expiry.Add(-roleLifetime[PostbackSender])
+	}
+	return senders
+}
+
+// WantsSender reports whether a sender that was last seen at the given time deserves priority now: it has
+// not expired, and would not displace a more recent one.
+func (m *Monitor) WantsSender(a netip.Addr, seen, now time.Time) bool {
+	m.priorities.mu.RLock()
+	defer m.priorities.mu.RUnlock()
+	expiry := seen.Add(roleLifetime[PostbackSender])
+	oldest, full := m.priorities.displacedBy(a, PostbackSender)
+	return expiry.After(now) && (!full || expiry.After(m.priorities.expiry[PostbackSender][oldest]))
+}
+
+// AddSender gives priority to a sender that another node or an earlier process has seen.
+func (m *Monitor) AddSender(a netip.Addr, seen time.Time) { m.priorities.add(a, PostbackSender, seen) }

@@ -15,7 +15,7 @@ func at(ms int) time.Time { return epoch.Add(time.Duration(ms) * time.Millisecon
 
 // newManualMonitor returns a monitor that starts no goroutine. Tests call its step method.
 func newManualMonitor() *Monitor {
-	m := NewMonitor(slog.New(slog.DiscardHandler))
+	m := NewMonitor(slog.New(slog.DiscardHandler), false)
 	m.Close()
 	return m
 }
@@ -72,7 +72,7 @@ func TestQueueOrder(t *testing.T) {
 }
 
 func TestPriorities(t *testing.T) {
-	stranger := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{198, 51, 100, byte(i)}) }
+	stranger := func(i int) netip.Addr { return netip.AddrFrom4([4]byte{198, 18, byte(i >> 8), byte(i)}) }
 	balancer, network := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("2001:db8::1")
 	var p priorities
 	p.add(balancer, HealthChecker, at(0))
@@ -80,8 +80,8 @@ func TestPriorities(t *testing.T) {
 	for i := range 200 {
 		p.add(stranger(i), HealthChecker, at(1+i))
 	}
-	if got := len(p.list(at(1000))); got != maxPerRole+1 {
-		t.Errorf("%d addresses have priority, want %d", got, maxPerRole+1)
+	if got := len(p.list(at(1000))); got != maxPerRole[HealthChecker]+1 {
+		t.Errorf("%d addresses have priority, want %d", got, maxPerRole[HealthChecker]+1)
 	}
 	if !p.contains(balancer, at(1000)) {
 		t.Error("strangers displaced the load balancer")
@@ -100,10 +100,38 @@ func TestPriorities(t *testing.T) {
 	if p.add(stranger(250), HealthChecker, later); !p.contains(stranger(250), later) {
 		t.Error("a new health checker did not replace an expired one")
 	}
-	for i := range maxPerRole {
+	for i := range maxPerRole[PostbackSender] {
 		p.add(stranger(i), PostbackSender, later)
 	}
-	if p.contains(network, later) || !p.contains(stranger(maxPerRole-1), later) {
+	if p.contains(network, later) || !p.contains(stranger(maxPerRole[PostbackSender]-1), later) {
 		t.Error("a new postback sender did not replace the least recent one")
+	}
+}
+
+func TestOnlyHealthCheckersBelongToOnePort(t *testing.T) {
+	m := newManualMonitor()
+	plain, secure := m.addPort(HTTP, nil), m.addPort(HTTPS, nil)
+	for role, want := range map[Role]bool{HealthChecker: false, PostbackSender: true, ConsoleUser: true} {
+		a := netip.AddrFrom4([4]byte{192, 0, 2, byte(role)})
+		plain.Prioritize(a, role)
+		if got := secure.HasPriority(a, time.Now()); got != want {
+			t.Errorf("role %d has priority on another port: %t, want %t", role, got, want)
+		}
+	}
+}
+
+func TestWantsOnlyTheLatestSenders(t *testing.T) {
+	m, other := newManualMonitor(), netip.MustParseAddr("192.0.2.1")
+	if m.WantsSender(other, epoch, epoch.Add(roleLifetime[PostbackSender])) {
+		t.Error("an expired sender is wanted")
+	}
+	for i := range maxPerRole[PostbackSender] {
+		m.AddSender(netip.AddrFrom4([4]byte{198, 18, byte(i >> 8), byte(i)}), at(1000))
+	}
+	if m.WantsSender(other, at(0), at(3000)) {
+		t.Error("a sender would displace a more recent one")
+	}
+	if !m.WantsSender(other, at(2000), at(3000)) {
+		t.Error("the latest sender is not wanted")
 	}
 }

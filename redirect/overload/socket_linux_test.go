@@ -16,7 +16,7 @@ import (
 // fullExemptions returns the longest possible list of exempt addresses, ending with a.
 func fullExemptions(a netip.Addr) []netip.Addr {
 	var all []netip.Addr
-	for i := range len(roleLifetime)*maxPerRole - 1 {
+	for i := range maxPerRole[HealthChecker] + maxPerRole[PostbackSender] + maxPerRole[ConsoleUser] - 1 {
 		all = append(all, netip.AddrFrom16([16]byte{0x20, 0x01, 0x0d, 0xb8, 0, byte(i)}))
 	}
 	return append(all, network(a))

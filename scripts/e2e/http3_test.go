@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -163,6 +164,31 @@ func TestStopWithIdleHTTP3Connection(t *testing.T) {
 			t.Errorf("the %s connection ended with %q, want H3_NO_ERROR", name, cause)
 		}
 	}
+}
+
+// TestHTTP3ResetAfterACrash checks that the process after a crash sends the stateless reset that the clients of
+// the previous one recognize.
+func TestHTTP3ResetAfterACrash(t *testing.T) {
+	n := startTLSNode(t)
+	resetToken := func() []byte {
+		conn, err := net.Dial("udp", n.tls)
+		try(t, err)
+		defer conn.Close()
+		try(t, conn.SetDeadline(time.Now().Add(visitor.Timeout)))
+		packet := bytes.Repeat([]byte{0x40}, 100) // a short header, with an unknown connection ID
+		_, err = conn.Write(packet)
+		try(t, err)
+		size, err := conn.Read(packet)
+		try(t, err)
+		return packet[size-16 : size]
+	}
+	before := resetToken()
+	n.kill()
+	n.start()
+	if after := resetToken(); !bytes.Equal(before, after) {
+		t.Errorf("the reset token changed from %x to %x", before, after)
+	}
+	n.stop()
 }
 
 // TestHTTP3EarlyDataTicket brings a node a 0-RTT ticket from another QUIC server, and then one of the

@@ -11,6 +11,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -27,7 +28,7 @@ func TestKillDuringOverload(t *testing.T) {
 	const crashes = 10
 	cpu, c := newCPUGroup(t), startCollector(t)
 	n := &node{t: t, dir: filepath.Join(t.TempDir(), "data"), program: cpu.wrap(turnoutBin)}
-	n.args = nodeArgs(tlsArgs(t, "--sink", "warehouse="+c.url())...)
+	n.args = nodeArgs(tlsArgs(t, "--cheap-handshakes=false", "--sink", "warehouse="+c.url())...)
 	n.start()
 	n.putLink("a", "https://store.example/?cid={click_id}")
 	surges := []*surge{startSurge(t, n.tls, "https", 300), startSurge(t, n.tls, "http3", 150)}
@@ -149,6 +150,36 @@ func TestOverloadedLeader(t *testing.T) {
 	if lost > 0 {
 		t.Errorf("%d of %d redirects have no click", lost, len(ids))
 	}
+}
+
+// TestSenderKeepsItsPriority sends a postback to one node over HTTP. Another node is then restarted, and overloaded over HTTPS.
+func TestSenderKeepsItsPriority(t *testing.T) {
+	const address = "127.0.0.3"
+	cpu, first := newCPUGroup(t), startNode(t, "--node-id", "a", "--cluster", freeport.Address())
+	first.putLink("a", "https://store.example/?cid={click_id}")
+	n := startMember(t, "b", first.cluster(), first.joinToken(1), tlsArgs(t, "--role", "replica")...)
+	sale := url.Values{"token": {first.postbackToken("null")}, "click_id": {first.click("/a")}}
+	wantOK(t, clientFrom(address), "http://"+first.visitor+"/_/postback?"+sale.Encode(), `"result":"booked"`)
+	testwait.True(t, "the other node saves the sender", func() bool {
+		saved, _ := os.ReadFile(filepath.Join(n.dir, "senders"))
+		return bytes.Contains(saved, []byte(address))
+	})
+	first.kill() // so that only the file has the address
+	n.kill()
+	n.program = cpu.wrap(turnoutBin)
+	n.start()
+
+	cpu.limit(0.1)
+	s := startSurge(t, n.tls, "https", 1500)
+	testwait.True(t, "the kernel drops visitors", func() bool { return n.rejectedVisitors("https", "kernel") > 0 })
+	for range 10 {
+		wantOK(t, clientFrom(address), "https://"+n.tls+"/robots.txt", "") // This path gives no priority by itself.
+	}
+	if got := n.metric("turnout_redirect_cheap_handshakes"); got != 1 {
+		t.Errorf("turnout_redirect_cheap_handshakes = %v under overload, want 1", got)
+	}
+	cpu.limit(0)
+	stopSurges(s)
 }
 
 // clientFrom returns a client that opens a new connection from the source address for each request.
