@@ -17,14 +17,16 @@ import (
 
 // configFromDocs returns the first code block of the given language from a page, whose path is
 // relative to docs/moving-in. replace holds pairs of old and new text, and each old text must occur
-// in the block.
+// in the block. If page ends with "#" and a heading, the block is the first one below that heading.
 func configFromDocs(t *testing.T, page, language string, replace ...string) string {
 	t.Helper()
+	page, heading, _ := strings.Cut(page, "#")
 	text, err := os.ReadFile(filepath.Join("../../docs/moving-in", page))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, block, ok := strings.Cut(string(text), "```"+language+"\n")
+	_, section, _ := strings.Cut(string(text), "# "+heading)
+	_, block, ok := strings.Cut(section, "```"+language+"\n")
 	block, _, closed := strings.Cut(block, "```")
 	if !ok || !closed {
 		t.Fatalf("%s has no block marked %s", page, language)
@@ -103,16 +105,41 @@ func TestNoVisitorNoticesANodeThatIsGone(t *testing.T) {
 			a, b := startNode(t, "--trusted-proxy", "127.0.0.1/32"), startNode(t, "--trusted-proxy", "127.0.0.1/32")
 			addr, config := freeport.Address(), filepath.Join(t.TempDir(), "haproxy.cfg")
 			writeFile(t, config, configFromDocs(t, page, "haproxy", "bind :80", "bind "+addr,
-				"10.0.0.1:80", a.visitor, "10.0.0.2:80", b.visitor, "    server c 10.0.0.3:80\n", ""))
+				"10.0.0.1:80", a.visitor, "10.0.0.2:80", b.visitor, "server c ", "# "))
 			startPeer(t, addr, "haproxy", "-db", "-f", config)
 			checkNodeLoss(t, addr, how.signal, a, b)
 		})
 		t.Run("nginx, a node "+how.name, func(t *testing.T) {
 			a, b := startNode(t, "--trusted-proxy", "127.0.0.1/32"), startNode(t, "--trusted-proxy", "127.0.0.1/32")
-			front, _, _ := startNginx(t, configFromDocs(t, page, "nginx", "listen 80;", "listen ADDR;",
-				"10.0.0.1:80", a.visitor, "10.0.0.2:80", b.visitor, "    server 10.0.0.3:80 max_fails=1 fail_timeout=10s;\n", ""), nil)
+			front, _, _ := startNginx(t, configFromDocs(t, page, "nginx", "listen 80", "listen ADDR",
+				"10.0.0.1:80", a.visitor, "10.0.0.2:80", b.visitor, "server 10.0.0.3:80", "#"), nil)
 			checkNodeLoss(t, front, how.signal, a, b)
 		})
+	}
+}
+
+// TestHAProxyWithTLSOnTheNodes checks that the documented configuration serves both ports, and passes on the visitor's address.
+func TestHAProxyWithTLSOnTheNodes(t *testing.T) {
+	const source = "127.0.0.9"
+	n := startTLSNode(t, "--proxy-protocol", "--trusted-proxy", "127.0.0.1", "--ip-privacy", "full")
+	plain, secure, config := freeport.Address(), freeport.Address(), filepath.Join(t.TempDir(), "haproxy.cfg")
+	writeFile(t, config, configFromDocs(t, "../in-front.md#HAProxy with TLS on the nodes", "haproxy", "bind :80", "bind "+plain,
+		"bind :443", "bind "+secure, "10.0.0.1:80", n.visitor, "10.0.0.1:443", n.tls, "server b ", "# ", "server c ", "# ",
+		"inter 1s", "inter 1m", "connect 1s", "connect 1m")) // for busy machines
+	startPeer(t, plain, "haproxy", "-db", "-f", config)
+	for _, base := range []string{"http://" + plain, "https://" + secure} {
+		res, err := clientFrom(source).Get(base + "/a")
+		try(t, err)
+		res.Body.Close()
+		if got := res.Header.Get("Location"); got != storeURL {
+			t.Errorf("%s: status %d to %q, want a redirect to %q", base, res.StatusCode, got, storeURL)
+		}
+	}
+	testwait.True(t, "both clicks are logged", func() bool { return len(n.clicks()) == 2 })
+	for _, k := range n.clicks() {
+		if k.IP != source {
+			t.Errorf("a click has the address %s, want %s", k.IP, source)
+		}
 	}
 }
 
