@@ -46,6 +46,7 @@ type settings struct {
 	sustain     time.Duration
 	overload    time.Duration
 	protocols   []overloadProtocol
+	fronts      []front
 	growthSizes []int
 	importSize  int
 	tableRows   int
@@ -76,6 +77,8 @@ func parts() []part {
 		{name: "connections", run: (*settings).printConnections},
 		{name: "handshakes", alias: "tls", run: (*settings).printHandshakes},
 		{name: "overload", run: (*settings).printOverload},
+		{name: "crowd", run: (*settings).printCrowd},
+		{name: "balancers", run: (*settings).printBalancers},
 		{name: "roundtrips", run: (*settings).printRoundTrips},
 		{name: "baseline", run: (*settings).printBaseline},
 		{name: "openloop", run: (*settings).printOpenLoop},
@@ -118,8 +121,9 @@ func run() error {
 	flag.IntVar(&s.rounds, "rounds", 5, "rounds over all servers; three times as many where the result is a ratio")
 	flag.IntVar(&s.seconds, "seconds", 2, "seconds of load per server and round")
 	flag.DurationVar(&s.sustain, "sustain", time.Minute, "how long the part sustained lasts")
-	flag.DurationVar(&s.overload, "overload", 12*time.Second, "how long each load of the part overload lasts")
+	flag.DurationVar(&s.overload, "overload", 12*time.Second, "how long each load of the parts overload, crowd and balancers lasts")
 	protocols := flag.String("protocols", "https,proxy,http,http3", "`protocols` of the part overload, each with an optional share of a core, as in http:0.02")
+	frontList := flag.String("balancers", "nginx,haproxy,haproxy-tcp,none", "load `balancers` of the part balancers, each with an optional share of a core per node, as in nginx:0.02")
 	flag.IntVar(&s.importSize, "moving", 1_000_000, "links that the parts import, moving and console bring in")
 	flag.IntVar(&s.tableRows, "rows", 1_000_000, "rows of sales and costs that the part tables imports")
 	flag.IntVar(&s.backlog, "backlog", 2_000_000, "clicks that the part shipping ships to each sink")
@@ -139,6 +143,9 @@ func run() error {
 	}
 	if s.protocols, err = parseProtocols(*protocols); err != nil {
 		return fmt.Errorf("-protocols: %w", err)
+	}
+	if s.fronts, err = parseFronts(*frontList); err != nil {
+		return fmt.Errorf("-balancers: %w", err)
 	}
 	if s.overload < 2*time.Second {
 		return fmt.Errorf("-overload: want at least 2s")

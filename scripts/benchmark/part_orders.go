@@ -110,15 +110,20 @@ func (c *orderCluster) prepare(stores []mockstore.Store) (err error) {
 	return err
 }
 
+// newOrder returns the next order, which earns a commission.
+func (c *orderCluster) newOrder() *mockstore.Order {
+	c.orders++
+	return &mockstore.Order{
+		ID: int64(c.orders), Customer: int64(c.orders), Time: time.Now(), Currency: "USD", Goods: 4990, Tax: 948, Shipping: 495,
+		Reference: c.ids[c.orders%len(c.ids)],
+	}
+}
+
 // measure sends the events of count new orders, and waits until they are booked.
 func (c *orderCluster) measure(store mockstore.Store, count int) (r orderRound, err error) {
 	orders := make([][]mockstore.Event, count)
 	for i := range orders {
-		c.orders++
-		orders[i] = store.Paid(&mockstore.Order{
-			ID: int64(c.orders), Customer: int64(c.orders), Time: time.Now(), Currency: "USD", Goods: 4990, Tax: 948, Shipping: 495,
-			Reference: c.ids[c.orders%len(c.ids)],
-		})
+		orders[i] = store.Paid(c.newOrder())
 	}
 	for _, e := range orders[0] {
 		r.events, r.bytes = r.events+1, r.bytes+len(e.Body)

@@ -43,6 +43,9 @@ var overloadProtocols = []overloadProtocol{
 	{"http3", "HTTP/3 (a browser's key shares)", 0.1, []string{"-protocol", "http3"}},
 }
 
+// crowd is the protocol of the part with that name.
+var crowd = overloadProtocol{"crowd", "Browsers' key shares, and three in ten trying HTTP/3 first,", 0.15, []string{"-http3-first", "3"}}
+
 // parseProtocols parses a comma-separated list of protocol names, each with an optional share of a
 // core, as in "https,http:0.05".
 func parseProtocols(list string) (chosen []overloadProtocol, err error) {
@@ -54,13 +57,21 @@ func parseProtocols(list string) (chosen []overloadProtocol, err error) {
 		}
 		p := overloadProtocols[i]
 		if hasShare {
-			if p.share, err = strconv.ParseFloat(share, 64); err != nil || !(p.share >= 0.01 && p.share <= 1) {
-				return nil, fmt.Errorf("%q is not a share of a core between 0.01 and 1", share)
+			if p.share, err = parseShare(share); err != nil {
+				return nil, err
 			}
 		}
 		chosen = append(chosen, p)
 	}
 	return chosen, nil
+}
+
+func parseShare(text string) (float64, error) {
+	share, err := strconv.ParseFloat(text, 64)
+	if err != nil || !(share >= 0.01 && share <= 1) {
+		return 0, fmt.Errorf("%q is not a share of a core between 0.01 and 1", text)
+	}
+	return share, nil
 }
 
 // An overloadSeries holds the runs of one server with one protocol.
@@ -83,8 +94,21 @@ type overloadRun struct {
 	stolen      time.Duration
 
 	// The following fields are set only for Turnout.
-	peak          memory
-	health, admin probeCount
+	peak                  memory
+	health, admin, orders probeCount
+}
+
+// cells returns the table cells from the offered rate to the wait after the recovery.
+func (r overloadRun) cells(capacity float64) []string {
+	wait := func(p phaseSummary) string {
+		if p.Redirected == 0 {
+			return noValue
+		}
+		return fmt.Sprintf("%.0f ms", p.P50)
+	}
+	return []string{thousands(r.rate), fmt.Sprintf("%.1f", float64(r.rate)/capacity),
+		thousands(int(r.goodput)), fmt.Sprintf("%.0f %%", 100*r.goodput/capacity), wait(r.loaded),
+		fmt.Sprintf("%d %%", 100*r.recovered.Redirected/cmp.Or(r.recovered.Arrived, 1)), wait(r.recovered)}
 }
 
 // An overloadBench runs the servers with one protocol.
@@ -94,9 +118,12 @@ type overloadBench struct {
 	workload *workload
 }
 
-// printOverload measures how many redirects each server delivers when more visitors arrive than it
+func (s *settings) printOverload() error { return s.overloadWith(s.protocols...) }
+func (s *settings) printCrowd() error    { return s.overloadWith(crowd) }
+
+// overloadWith measures how many redirects each server delivers when more visitors arrive than it
 // can serve.
-func (s *settings) printOverload() error {
+func (s *settings) overloadWith(protocols ...overloadProtocol) error {
 	if os.Geteuid() != 0 {
 		return errors.New("limiting a server's CPU time needs root")
 	}
@@ -119,9 +146,9 @@ func (s *settings) printOverload() error {
 	fmt.Printf("### Overload\n\nEach server is newly started and limited to a share of one core, in periods of %v. "+
 		"Visitors arrive at a fixed rate for %v, each on a new connection, and leave after 3 s. Then they arrive at half of Turnout's capacity for 4 s. "+
 		"Redirects/s counts the responses received in the second half of the load, and the wait is that of the redirected visitors who arrived in it. "+
-		"A server's capacity is its most redirects/s in any run, including a search in steps of 20 %%. "+
+		"A server's capacity is its most redirects/s in any run, including a search in steps of 10 %%. "+
 		"Probes are sent twice a second, from an address that the node has seen once, and wait for 3 s.\n\n", quotaPeriod, s.overload)
-	for _, p := range s.protocols {
+	for _, p := range protocols {
 		turnout, nginx, caddy := s.newTLSServers(cert)
 		nginx.conns = 32768
 		all := []*overloadSeries{{name: "Turnout", server: turnout, factors: overloadFactors}}
@@ -131,7 +158,13 @@ func (s *settings) printOverload() error {
 				&overloadSeries{name: "Caddy", server: caddy, factors: overloadFactors})
 		case "proxy":
 			turnout.args = append(turnout.args, "--proxy-protocol", "--trusted-proxy", "127.0.0.0/8")
+		case "crowd":
+			full := &turnoutServer{bin: turnout.bin, args: append(slices.Clone(turnout.args), "--cheap-handshakes=false")}
+			all[0].factors = []float64{1.5, 3}
+			all = append(all, &overloadSeries{name: "Turnout, --cheap-handshakes=false", server: full, factors: []float64{3}},
+				&overloadSeries{name: "Caddy", server: caddy, factors: []float64{0.8, 3}})
 		case "http3":
+			turnout.args = append(turnout.args, "--cheap-handshakes=false") // these visitors don't fall back to TCP
 			all = append(all, &overloadSeries{name: "Caddy", server: caddy, factors: []float64{1.5, 3}})
 		}
 		b := overloadBench{s, p, w}
@@ -139,6 +172,9 @@ func (s *settings) printOverload() error {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
 		b.print(all)
+		if p.name == "crowd" {
+			fmt.Printf("At three times its capacity, Turnout redirects %.2f times Caddy's best rate.\n\n", all[0].runs[1].goodput/all[2].capacity)
+		}
 		if p.name == "https" {
 			if err := b.draw(all); err != nil {
 				return err
@@ -176,7 +212,7 @@ func (b overloadBench) compare(all []*overloadSeries) error {
 			}
 		}
 	}
-	if b.name == "proxy" {
+	if b.name == "proxy" || b.name == "http" {
 		return offer(all[0], slices.Max(overloadFactors), true)
 	}
 	return nil
@@ -224,7 +260,7 @@ func (b overloadBench) searchCapacity(o *overloadSeries, addr string) error {
 		o.capacity = max(o.capacity, goodput)
 		switch {
 		case goodput >= 0.95*rate:
-			rate *= 1.2
+			rate *= 1.1
 		case o.capacity >= 0.75*rate:
 			return nil
 		case rate < 10:
@@ -253,12 +289,17 @@ func (b overloadBench) offer(srv server, addr string, run *overloadRun, calmRate
 		stopWatching := watchMemory(turnout.PID())
 		defer func() { run.peak = stopWatching() }()
 	}
-	half := phase{run.rate, b.overload / 2}
+	return errors.Join(b.applyLoad(addr, args, run, calmRate), waitForProbes())
+}
+
+// applyLoad sends visitors to addr at run.rate and then at calmRate, and records in run what they saw.
+func (s *settings) applyLoad(addr string, args []string, run *overloadRun, calmRate int) error {
+	half := phase{run.rate, s.overload / 2}
 	calm := phase{calmRate, recoveryTime}
 	_, before, err1 := machineCPU()
-	summary, err2 := b.surge(addr, args, half, half, calm, calm)
+	summary, err2 := s.surge(addr, args, half, half, calm, calm)
 	_, after, err3 := machineCPU()
-	if err := errors.Join(err1, err2, err3, waitForProbes()); err != nil {
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return err
 	}
 	run.loaded, run.recovered, run.stolen = summary.Phases[1], summary.Phases[3], after-before
@@ -271,12 +312,6 @@ func (b overloadBench) print(all []*overloadSeries) {
 	var capacities []string
 	t := table{header: []string{"server", "arriving/s", "× its capacity", "redirects/s", "of its capacity", "median wait",
 		"2 to 4 s later: redirected", "median wait", "peak anonymous memory", "health checks", "admin API", "client late by", "stolen"}}
-	wait := func(p phaseSummary) string {
-		if p.Redirected == 0 {
-			return noValue
-		}
-		return fmt.Sprintf("%.0f ms", p.P50)
-	}
 	anyLate := false
 	for _, o := range all {
 		capacities = append(capacities, fmt.Sprintf("%s %s/s", o.name, thousands(int(o.capacity))))
@@ -291,10 +326,8 @@ func (b overloadBench) print(all []*overloadSeries) {
 			if r.late > maxLateMillis {
 				late, anyLate = late+" (!)", true
 			}
-			t.add(name, thousands(r.rate), fmt.Sprintf("%.1f", float64(r.rate)/o.capacity),
-				thousands(int(r.goodput)), fmt.Sprintf("%.0f %%", 100*r.goodput/o.capacity), wait(r.loaded),
-				fmt.Sprintf("%d %%", 100*r.recovered.Redirected/cmp.Or(r.recovered.Arrived, 1)), wait(r.recovered),
-				peak, r.health.String(), r.admin.String(), late, fmt.Sprintf("%d ms", r.stolen.Milliseconds()))
+			t.add(slices.Concat([]string{name}, r.cells(o.capacity),
+				[]string{peak, r.health.String(), r.admin.String(), late, fmt.Sprintf("%d ms", r.stolen.Milliseconds())})...)
 		}
 	}
 	fmt.Printf("%s on %g of a core. Capacity: %s.\n\n", b.title, b.share, strings.Join(capacities, ", "))

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -9,9 +10,10 @@ import (
 	"crypto/x509/pkix"
 	"encoding/base64"
 	"encoding/pem"
-	"math/big"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 )
 
@@ -43,15 +45,37 @@ type certificate struct {
 	keyHash   string // base64 SHA-256 of the public key, with which Chromium accepts the certificate
 }
 
-// newCertificate writes a self-signed ECDSA certificate for go.example.com to dir.
-func newCertificate(dir string) (*certificate, error) {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return nil, err
+// chainSizes holds the sizes of the certificates in Let's Encrypt's default ECDSA chain, in bytes, starting with the leaf.
+var chainSizes = []int{930, 655, 682, 1140}
+
+// newChain returns a PEM chain for go.example.com with about the sizes of chainSizes, and the key of its leaf.
+func newChain() (chain []byte, key *ecdsa.PrivateKey, err error) {
+	var issuer *x509.Certificate
+	for i, size := range slices.Backward(chainSizes) {
+		issuerKey := key
+		if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+			return nil, nil, err
+		}
+		template := &x509.Certificate{
+			Subject: pkix.Name{CommonName: fmt.Sprint("Benchmark ", i)}, DNSNames: []string{"go.example.com"},
+			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour), IsCA: i > 0, BasicConstraintsValid: true,
+			IssuingCertificateURL: []string{"http://ca.example/"},
+		}
+		var der []byte
+		for len(der) < size {
+			if der, err = x509.CreateCertificate(rand.Reader, template, cmp.Or(issuer, template), &key.PublicKey, cmp.Or(issuerKey, key)); err != nil {
+				return nil, nil, err
+			}
+			template.IssuingCertificateURL[0] += "pad"
+		}
+		chain, issuer = append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), chain...), template
 	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "go.example.com"},
-		DNSNames: []string{"go.example.com"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
+	return chain, key, nil
+}
+
+// newCertificate writes a chain from newChain and its key to dir.
+func newCertificate(dir string) (*certificate, error) {
+	chain, key, err := newChain()
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +89,7 @@ func newCertificate(dir string) (*certificate, error) {
 	}
 	hash := sha256.Sum256(public)
 	c := &certificate{filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), base64.StdEncoding.EncodeToString(hash[:])}
-	if err := os.WriteFile(c.cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), 0o600); err != nil {
+	if err := os.WriteFile(c.cert, chain, 0o600); err != nil {
 		return nil, err
 	}
 	return c, os.WriteFile(c.key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600)

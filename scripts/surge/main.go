@@ -44,6 +44,7 @@ func main() {
 	var v visitor
 	flag.StringVar(&v.addr, "addr", "", "`address` of the server")
 	flag.StringVar(&v.protocol, "protocol", "https", "http, https or http3")
+	flag.UintVar(&v.quicTenths, "http3-first", 0, "with -protocol https, this `number` of ten visitors try HTTP/3 first, as browsers do")
 	flag.StringVar(&v.host, "host", "go.example.com", "server `name` and Host header")
 	flag.StringVar(&v.path, "path", "/a", "`path` of the link")
 	flag.StringVar(&v.source, "source", "", "source `address` of all visitors; default: many addresses on loopback")

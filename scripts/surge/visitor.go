@@ -7,10 +7,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -35,6 +37,7 @@ type visitor struct {
 	addr, protocol, host, path, source string
 	client                             string
 	status                             int
+	quicTenths                         uint
 	proxy, classic, resume             bool
 	timeout, linger                    time.Duration
 
@@ -42,7 +45,8 @@ type visitor struct {
 	server  netip.AddrPort
 	from    netip.Addr // invalid if source is empty
 	request []byte
-	tls     *tls.Config
+	tls     *tls.Config // nil for plain HTTP
+	quicTLS *tls.Config
 }
 
 // A redirect is the result of a successful visit.
@@ -75,12 +79,12 @@ func (v *visitor) prepare() (err error) {
 	if v.resume {
 		v.tls.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	}
+	v.quicTLS = v.tls.Clone()
+	v.quicTLS.NextProtos = []string{http3.NextProtoH3}
 	switch v.protocol {
 	case "http":
 		v.tls = nil
-	case "https":
-	case "http3":
-		v.tls.NextProtos = []string{http3.NextProtoH3}
+	case "https", "http3":
 	default:
 		return fmt.Errorf("-protocol %q is not http, https or http3", v.protocol)
 	}
@@ -105,16 +109,57 @@ func (v *visitor) sourceOf(n uint32) net.IP {
 func (v *visitor) visit(n uint32, due time.Time) (redirect, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), due.Add(v.timeout))
 	defer cancel()
-	if v.protocol == "http3" {
-		return v.visitQUIC(ctx, n)
+	always := func() bool { return true }
+	switch {
+	case v.protocol == "http3":
+		return v.visitQUIC(ctx, n, always)
+	case v.protocol == "https" && uint(n%10) < v.quicTenths:
+		return v.race(ctx, n)
 	}
+	return v.visitTCP(ctx, n, always)
+}
+
+// headStart is how long Chromium waits for HTTP/3 before it also tries TCP, if it doesn't know the round-trip time.
+const headStart = 300 * time.Millisecond
+
+var errLostRace = errors.New("another connection was faster")
+
+// race tries HTTP/3 and then TCP, and sends the request on the connection that is ready first.
+func (v *visitor) race(ctx context.Context, n uint32) (redirect, error) {
+	var (
+		claimed  atomic.Bool
+		overQUIC redirect
+		quicErr  error
+		done     = make(chan struct{})
+	)
+	claim := func() bool { return !claimed.Swap(true) }
+	go func() {
+		defer close(done)
+		overQUIC, quicErr = v.visitQUIC(ctx, n, claim)
+	}()
+	select {
+	case <-done:
+	case <-time.After(headStart):
+	}
+	if !claimed.Load() {
+		if r, err := v.visitTCP(ctx, n, claim); err == nil {
+			return r, nil
+		}
+	}
+	<-done
+	return overQUIC, quicErr
+}
+
+// visitTCP connects over TCP, and sends the request if claim then returns true.
+func (v *visitor) visitTCP(ctx context.Context, n uint32, claim func() bool) (redirect, error) {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: v.sourceOf(n)}, KeepAlive: -1, Control: deferPortChoice}
 	conn, err := dialer.DialContext(ctx, "tcp", v.addr)
 	if err != nil {
 		return redirect{}, err
 	}
 	defer func() { conn.Close() }()
-	if err := conn.SetDeadline(due.Add(v.timeout)); err != nil {
+	deadline, _ := ctx.Deadline()
+	if err := conn.SetDeadline(deadline); err != nil {
 		return redirect{}, err
 	}
 	if v.proxy {
@@ -125,7 +170,14 @@ func (v *visitor) visit(n uint32, due time.Time) (redirect, error) {
 		}
 	}
 	if v.tls != nil {
-		conn = tls.Client(conn, v.tls)
+		secure := tls.Client(conn, v.tls)
+		if err := secure.Handshake(); err != nil {
+			return redirect{}, err
+		}
+		conn = secure
+	}
+	if !claim() {
+		return redirect{}, errLostRace
 	}
 	if _, err := conn.Write(v.request); err != nil {
 		return redirect{}, err
@@ -146,17 +198,21 @@ func deferPortChoice(_, _ string, c syscall.RawConn) error {
 	})
 }
 
-func (v *visitor) visitQUIC(ctx context.Context, n uint32) (redirect, error) {
+// visitQUIC is like visitTCP, for HTTP/3.
+func (v *visitor) visitQUIC(ctx context.Context, n uint32, claim func() bool) (redirect, error) {
 	socket, err := net.ListenUDP("udp", &net.UDPAddr{IP: v.sourceOf(n)})
 	if err != nil {
 		return redirect{}, err
 	}
 	defer socket.Close()
-	conn, err := quic.Dial(ctx, socket, net.UDPAddrFromAddrPort(v.server), v.tls, &quic.Config{DisablePathMTUDiscovery: true})
+	conn, err := quic.Dial(ctx, socket, net.UDPAddrFromAddrPort(v.server), v.quicTLS, &quic.Config{DisablePathMTUDiscovery: true})
 	if err != nil {
 		return redirect{}, err
 	}
 	defer conn.CloseWithError(quic.ApplicationErrorCode(http3.ErrCodeNoError), "")
+	if !claim() {
+		return redirect{}, errLostRace
+	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+v.host+v.path, nil)
 	if err != nil {
 		return redirect{}, err
