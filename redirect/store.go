@@ -149,6 +149,9 @@ func (s *Server) reserveBody(c *conn, h *fasthttp.RequestHeader, length int) (li
 	var r request
 	r.headers.read(h.RawHeaders(), s.options.CountryHeader) // Malformed headers are rejected later.
 	sender := s.clientAddr(c, &r)
+	if s.overload.Knows(sender, time.Now()) { // perhaps from another node, or from before a restart
+		s.largeBodies.addSender(sender)
+	}
 	if writesToConsole(h) && s.largeBodies.knows(sender) {
 		timeout = uploadTimeout
 	}

@@ -139,7 +139,7 @@ func (p *Port) Prioritize(a netip.Addr, role Role) {
 
 // HasPriority reports whether connections from address a should be served first.
 func (p *Port) HasPriority(a netip.Addr, now time.Time) bool {
-	return p.checkers.contains(a, now) || p.monitor.priorities.contains(a, now)
+	return p.checkers.contains(a, now) || p.monitor.Knows(a, now)
 }
 
 // needsWatching reports whether the port has a backlog or is still limiting new connections.

@@ -101,6 +101,9 @@ func (p *priorities) list(now time.Time) []netip.Addr {
 	return all
 }
 
+// Knows reports whether address a has a role that needs a credential.
+func (m *Monitor) Knows(a netip.Addr, now time.Time) bool { return m.priorities.contains(a, now) }
+
 // Senders returns the addresses in the role [PostbackSender], and when each was last seen. They may have expired.
 func (m *Monitor) Senders() map[netip.Addr]time.Time {
 	m.priorities.mu.RLock()

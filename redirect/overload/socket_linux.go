@@ -29,7 +29,13 @@ func (s udpSocket) filter(share float64, exempt []netip.Addr) error {
 		if share == 1 {
 			return unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0)
 		}
-		return attach(fd, unix.SO_ATTACH_FILTER, quicFilter.program(share, exempt))
+		// The old filter must not stay if the new one fails, and the socket may have room for only one.
+		program := quicFilter.program(share, exempt)
+		if attach(fd, unix.SO_ATTACH_FILTER, program) == nil {
+			return nil
+		}
+		_ = unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_DETACH_FILTER, 0) // fails if there is none
+		return attach(fd, unix.SO_ATTACH_FILTER, program)
 	})
 }
 

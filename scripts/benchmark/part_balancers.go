@@ -166,7 +166,8 @@ func (b *balancerBench) measure() error {
 	// The highest load comes first, while the nodes know the store's address only from their files.
 	for _, factor := range []float64{10, 3, 1.5} {
 		run, orders := overloadRun{rate: int(factor * capacity)}, make(chan probeCount, 1)
-		go func() { orders <- b.sendOrders(base, b.overload) }()
+		// An order before the overload would itself give the address priority.
+		time.AfterFunc(b.overload/4, func() { orders <- b.sendOrders(base, b.overload*3/4) })
 		err := b.applyLoad(b.addr, args, &run, int(capacity/2))
 		if run.orders = <-orders; err != nil {
 			return err

@@ -62,7 +62,7 @@ func TestOverloadedLeader(t *testing.T) {
 	cert, key := writeKeyPair(t)
 	readable := filepath.Dir(dir)
 	command(t, "install", "-m", "644", cert, key, readable)
-	leader.args = nodeArgs("--node-id", "a", "--cluster", freeport.Address(), "--listen-tls", freeport.Address(),
+	leader.args = nodeArgs("--node-id", "a", "--cheap-handshakes=false", "--cluster", freeport.Address(), "--listen-tls", freeport.Address(),
 		"--tls-cert", filepath.Join(readable, filepath.Base(cert)), "--tls-key", filepath.Join(readable, filepath.Base(key)))
 	leader.start()
 	token := leader.joinToken(2)
@@ -169,7 +169,7 @@ func TestSenderKeepsItsPriority(t *testing.T) {
 	n.program = cpu.wrap(turnoutBin)
 	n.start()
 
-	cpu.limit(0.1)
+	cpu.limit(0.06)
 	s := startSurge(t, n.tls, "https", 1500)
 	testwait.True(t, "the kernel drops visitors", func() bool { return n.rejectedVisitors("https", "kernel") > 0 })
 	for range 10 {
