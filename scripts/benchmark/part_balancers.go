@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,6 +21,8 @@ const (
 	orderInterval = time.Second
 	// orderTimeout is how long Shopify waits, which is the least patient store.
 	orderTimeout = 5 * time.Second
+	// capacityVisitors is enough to keep the nodes busy, and few enough for every load balancer's limit.
+	capacityVisitors = 96
 	// senderDelay is how long the manual says that all nodes need to learn about a sender.
 	senderDelay = 5 * time.Second
 )
@@ -41,10 +44,10 @@ func (s *settings) printBalancers() error {
 		return err
 	}
 	fmt.Printf("### Behind a load balancer\n\nThree nodes, each limited to a share of a core, with the configurations of docs/in-front.md. "+
-		"Without a load balancer, all visitors and orders go to one node. Capacity is the most redirects/s in any run, including one in which "+
+		"Without a load balancer, all visitors and orders go to one node. Capacity is the mean of the redirects/s before and after each load, while "+
 		"%d visitors take turns, so that none is turned away. The loads are as in the part overload, and last %v. A store sends an order every %v, "+
 		"once, and waits for %v. Only the first node has heard from its address, before all nodes were restarted.\n\n",
-		freshConns, s.overload, orderInterval, orderTimeout)
+		capacityVisitors, s.overload, orderInterval, orderTimeout)
 	for _, f := range s.fronts {
 		if err := (&balancerBench{settings: s, front: f}).run(); err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
@@ -78,6 +81,18 @@ func (b *balancerBench) run() error {
 	if err := b.prepare(); err != nil {
 		return err
 	}
+	var stop func()
+	if b.addr, stop, err = b.start(b.dir, nodes); err != nil {
+		return err
+	}
+	defer stop()
+	// Warm up at full speed. With little CPU time, a node would spend the first runs on page faults.
+	if _, err := b.capacity(); err != nil {
+		return err
+	}
+	if err := waitQuiet(nodes...); err != nil {
+		return err
+	}
 	for _, n := range nodes {
 		remove, err := limitCPU(n.PID(), b.share)
 		if err != nil {
@@ -85,11 +100,6 @@ func (b *balancerBench) run() error {
 		}
 		removals = append(removals, remove)
 	}
-	var stop func()
-	if b.addr, stop, err = b.start(b.dir, nodes); err != nil {
-		return err
-	}
-	defer stop()
 	return b.measure()
 }
 
@@ -147,45 +157,58 @@ func (b *balancerBench) sendOrders(base string, d time.Duration) (count probeCou
 	return count
 }
 
-// measure finds the capacity, offers multiples of it, and prints the results. It fails unless all orders are booked.
-func (b *balancerBench) measure() error {
-	args, base := []string{"-path", "/deal", "-protocol", "http"}, "http://"+b.addr
+// surgeArgs returns the visitors' arguments for scripts/surge.
+func (b *balancerBench) surgeArgs() []string {
 	if b.tls {
-		args, base = []string{"-path", "/deal", "-x25519"}, "https://"+b.addr
+		return []string{"-path", "/deal", "-x25519"}
 	}
-	half := b.overload / 2
-	summary, err := b.surge(b.addr, append(args, "-concurrency", fmt.Sprint(freshConns)), phase{duration: recoveryTime}, phase{duration: half})
+	return []string{"-path", "/deal", "-protocol", "http"}
+}
+
+// capacity returns the redirects per second while the nodes are always busy, but no visitor is turned away.
+func (b *balancerBench) capacity() (float64, error) {
+	measured := phase{duration: b.overload / 3}
+	summary, err := b.surge(b.addr, append(b.surgeArgs(), "-concurrency", fmt.Sprint(capacityVisitors)), phase{duration: time.Second / 2}, measured)
+	if err != nil {
+		return 0, err
+	}
+	if summary.Phases[1].Completed == 0 {
+		return 0, fmt.Errorf("no visitor was redirected: %s", summary.LastError)
+	}
+	return float64(summary.Phases[1].Completed) / measured.duration.Seconds(), nil
+}
+
+// measure offers multiples of the capacity, and prints the results. It fails unless all orders are booked.
+func (b *balancerBench) measure() error {
+	base := "http://" + b.addr
+	if b.tls {
+		base = "https://" + b.addr
+	}
+	before, err := b.capacity()
 	if err != nil {
 		return err
 	}
-	capacity := float64(summary.Phases[1].Completed) / half.Seconds()
-	if capacity == 0 {
-		return fmt.Errorf("no visitor was redirected: %s", summary.LastError)
-	}
-	var runs []overloadRun
+	t := table{header: []string{"capacity before and after", "arriving/s", "× the capacity", "redirects/s", "of the capacity", "median wait",
+		"2 to 4 s later: redirected", "median wait", "orders accepted", "client late by", "stolen"}}
+	lost := 0
 	// The highest load comes first, while the nodes know the store's address only from their files.
 	for _, factor := range []float64{10, 3, 1.5} {
-		run, orders := overloadRun{rate: int(factor * capacity)}, make(chan probeCount, 1)
+		run, sent := overloadRun{rate: int(factor * before)}, make(chan probeCount, 1)
 		// An order before the overload would itself give the address priority.
-		time.AfterFunc(b.overload/4, func() { orders <- b.sendOrders(base, b.overload*3/4) })
-		err := b.applyLoad(b.addr, args, &run, int(capacity/2))
-		if run.orders = <-orders; err != nil {
+		time.AfterFunc(b.overload/4, func() { sent <- b.sendOrders(base, b.overload*3/4) })
+		err1 := b.applyLoad(b.addr, b.surgeArgs(), &run, int(before/2))
+		orders := <-sent
+		after, err2 := b.capacity()
+		if err := errors.Join(err1, err2); err != nil {
 			return err
 		}
-		runs, capacity = append(runs, run), max(capacity, run.goodput)
+		t.add(slices.Concat([]string{fmt.Sprintf("%.0f, %.0f", before, after)}, run.cells((before+after)/2),
+			[]string{orders.String(), fmt.Sprintf("%.0f ms", run.late), fmt.Sprintf("%d ms", run.stolen.Milliseconds())})...)
+		before, lost = after, lost+orders.sent-orders.succeeded
 	}
-	fmt.Printf("Load balancer: %s, with %g of a core for each node. Capacity: %.0f/s.\n\n", b.name, b.share, capacity)
-	t := table{header: []string{"arriving/s", "× the capacity", "redirects/s", "of the capacity", "median wait",
-		"2 to 4 s later: redirected", "median wait", "orders accepted", "client late by", "stolen"}}
-	for _, r := range runs {
-		t.add(append(r.cells(capacity), r.orders.String(), fmt.Sprintf("%.0f ms", r.late), fmt.Sprintf("%d ms", r.stolen.Milliseconds()))...)
-		if r.orders.succeeded < r.orders.sent {
-			err = errors.New("orders were lost")
-		}
-	}
-	t.print()
-	if err != nil {
-		return err
+	fmt.Printf("Load balancer: %s, with %g of a core for each node.\n\n", b.name, b.share)
+	if t.print(); lost > 0 {
+		return fmt.Errorf("%d orders were lost", lost)
 	}
 	return waitFor("booking of all orders", b.cluster.checkBooked)
 }

@@ -94,8 +94,8 @@ type overloadRun struct {
 	stolen      time.Duration
 
 	// The following fields are set only for Turnout.
-	peak                  memory
-	health, admin, orders probeCount
+	peak          memory
+	health, admin probeCount
 }
 
 // cells returns the table cells from the offered rate to the wait after the recovery.

@@ -40,7 +40,7 @@ func (b overloadBench) startProbes(node *turnoutServer, addr, source string, run
 	if err != nil {
 		return nil, err
 	}
-	args := slices.Concat(b.args, []string{"-path", "/_/healthz", "-status", "200", "-source", source, "-client", probeClient})
+	args := slices.Concat(b.args, []string{"-path", "/_/healthz", "-status", "200", "-source", source, "-client", probeClient, "-http3-first", "0"})
 	first, err := b.surge(addr, args, phase{1, time.Second})
 	if err != nil {
 		return nil, err

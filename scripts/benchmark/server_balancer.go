@@ -21,8 +21,8 @@ type front struct {
 }
 
 var fronts = []front{
-	{"nginx", "nginx", 0.03, false},
-	{"haproxy", "HAProxy", 0.03, false},
+	{"nginx", "nginx", 0.02, false},
+	{"haproxy", "HAProxy", 0.02, false},
 	{"haproxy-tcp", "HAProxy with TLS on the nodes", 0.06, true},
 	{"none", "", 0.15, true},
 }

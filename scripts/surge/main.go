@@ -64,7 +64,7 @@ func main() {
 	if err := cmp.Or(err, v.prepare()); err != nil {
 		log.Fatal(err)
 	}
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(1000)
 	if v.resume { // one uncounted visit obtains the session ticket
 		if _, err := v.visit(0, time.Now()); err != nil {
 			log.Fatal(err)
@@ -137,15 +137,25 @@ func run(ctx context.Context, v *visitor, phases []phase, concurrency int, redir
 			})
 		}
 	} else {
-		begin := start // of the current phase
+		idle := make(chan time.Time) // Reusing goroutines saves growing a stack for each visitor.
+		begin := start               // of the current phase
 		for _, p := range phases {
 			for i := 0; i < int(p.rate*p.duration.Seconds()) && ctx.Err() == nil; i++ {
 				due := begin.Add(time.Duration(float64(i) / p.rate * float64(time.Second)))
 				time.Sleep(time.Until(due))
-				wg.Go(func() { visit(due) })
+				select {
+				case idle <- due:
+				default:
+					wg.Go(func() {
+						for ok := true; ok; due, ok = <-idle {
+							visit(due)
+						}
+					})
+				}
 			}
 			begin = begin.Add(p.duration)
 		}
+		close(idle)
 	}
 	wg.Wait()
 	result.finish()
