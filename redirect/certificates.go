@@ -210,7 +210,7 @@ func expired(cert *tls.Certificate, now time.Time) bool {
 const extensionEarlyData = 42
 
 // config returns the TLS configuration of a listener. cheap reports whether a handshake for a server name
-// should use X25519 alone, and issue no session ticket.
+// should use X25519 alone.
 func (c *Certificates) config(cheap func(name string) bool) *tls.Config {
 	config := &tls.Config{
 		GetCertificate: c.Choose,
@@ -223,18 +223,22 @@ func (c *Certificates) config(cheap func(name string) bool) *tls.Config {
 	// 8446, appendix D.3).
 	tls12 := config.Clone()
 	tls12.MaxVersion = tls.VersionTLS12
-	classic := config.Clone()
-	classic.CurvePreferences, classic.SessionTicketsDisabled = []tls.CurveID{tls.X25519}, true
+	// A ticket adds 5% to a browser's handshake, and few visitors come back to use it. Clients without
+	// ML-KEM keep their tickets, which save a round trip with TLS 1.2.
+	browser := config.Clone()
+	browser.SessionTicketsDisabled = true
+	classic := browser.Clone()
+	classic.CurvePreferences = []tls.CurveID{tls.X25519} // Browsers send a key share for it, too.
 	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		if slices.Contains(hello.Extensions, extensionEarlyData) {
+		switch {
+		case slices.Contains(hello.Extensions, extensionEarlyData):
 			return tls12, nil
-		}
-		// Browsers send key shares for both. Other clients may have none for X25519, or resume a TLS 1.2
-		// session, which is cheaper still.
-		if cheap(hello.ServerName) && slices.Contains(hello.SupportedCurves, tls.X25519MLKEM768) && slices.Contains(hello.SupportedCurves, tls.X25519) {
+		case !slices.Contains(hello.SupportedCurves, tls.X25519MLKEM768):
+			return nil, nil
+		case cheap(hello.ServerName) && slices.Contains(hello.SupportedCurves, tls.X25519):
 			return classic, nil
 		}
-		return nil, nil
+		return browser, nil
 	}
 	return config
 }

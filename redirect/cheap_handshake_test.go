@@ -1,6 +1,7 @@
 package redirect_test
 
 import (
+	"bufio"
 	"crypto/tls"
 	"testing"
 
@@ -47,5 +48,19 @@ func TestCheapHandshakesAreOnlyForLinkHostsUnderOverload(t *testing.T) {
 	res, _ := n.dialTLS().send(request("GET", "/a", "Host: go.example.com")).readResponse("GET")
 	if got := res.Header.Get("Alt-Svc"); got != "clear" {
 		t.Errorf("Alt-Svc = %q, want clear", got)
+	}
+}
+
+func TestOnlyClientsWithoutMLKEMGetSessionTickets(t *testing.T) {
+	n := serveSecure(t, start(t, redirect.Options{}, newLink("a", "https://t.example/")))
+	for curve, want := range map[tls.CurveID]bool{tls.X25519: true, tls.X25519MLKEM768: false} {
+		config := insecureConfig("http/1.1")
+		config.CurvePreferences, config.ClientSessionCache = []tls.CurveID{curve}, tls.NewLRUClientSessionCache(1)
+		conn := tls.Client(dial(t, n.tlsAddr).Conn, config)
+		c := &client{Conn: conn, t: t, r: bufio.NewReader(conn)}
+		c.send(request("GET", "/a", "Host: go.example.com")).readResponse("GET") // A ticket precedes the response.
+		if _, got := config.ClientSessionCache.Get(config.ServerName); got != want {
+			t.Errorf("with %v, the client has a ticket: %t, want %t", curve, got, want)
+		}
 	}
 }
