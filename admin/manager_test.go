@@ -66,3 +66,28 @@ func TestManagerUndoesPartnersButNotSettingsOrTokens(t *testing.T) {
 	a.do(call{method: "POST", path: "/v1/changes/" + visible.Changes[0].ID + "/undo", token: manager.Token}).want(t, 200, "")
 	a.get("/v1/partners/mia").want(t, 200, "")
 }
+
+func TestManagerCannotChangeWherePostbacksGo(t *testing.T) {
+	t.Parallel()
+	a := newStoreAPI(t)
+	var manager api.Token
+	a.post("/v1/tokens", `{"scopes":["manage"]}`).want(t, 201, "").json(t, &manager)
+	const url = `"url":"https://acme.example/"`
+	a.put("/v1/partners/acme", `{`+url+`}`).want(t, 201, "")
+	for _, tt := range []struct {
+		partner, fields string
+		status          int
+	}{
+		{"acme", url + `,"coupons":["ACME"]`, 200},
+		{"acme", `"url":"https://other.example/"`, 403},
+		{"acme", url + `,"method":"POST"`, 403},
+		{"acme", url + `,"headers":{"X-Key":"1"}`, 403},
+		{"leo", url, 403},
+		{"mia", `"tags":["mia"]`, 201},
+	} {
+		got := a.do(call{method: "PUT", path: "/v1/partners/" + tt.partner, body: "{" + tt.fields + "}", token: manager.Token})
+		if got.status != tt.status {
+			t.Errorf("%s with %s: got %d %s, want %d", tt.partner, tt.fields, got.status, got.body, tt.status)
+		}
+	}
+}

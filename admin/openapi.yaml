@@ -2489,7 +2489,8 @@ paths:
       operationId: putPartner
       summary: Create or change a partner
       description: |
-        Scope `manage`. The partner is notified of conversions that are reported from now on. Fields
+        Scope `manage`, or `admin` to change `url`, `method`, `body`, `headers` or `secret`.
+        The partner is notified of conversions that are reported from now on. Fields
         that are null or left out have their defaults. Those that are left out and had another value
         are listed in the header `Turnout-Dropped`. 503 until all nodes run a version that supports
         partners.

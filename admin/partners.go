@@ -109,7 +109,7 @@ func (s *Server) putPartner(w *response, r *request) error {
 		return err
 	}
 	before, known := s.opts.Partners.Partners()[r.param]
-	created, index, err := s.putKeepingPerson(ctx, r.param, &p, sent, condition)
+	created, index, err := s.putKeepingPerson(ctx, r, &p, sent, condition)
 	if err != nil {
 		return body.annotate(err)
 	}
@@ -127,13 +127,17 @@ func (s *Server) putPartner(w *response, r *request) error {
 
 // putKeepingPerson stores p, and updates it to what was stored. The fields of [partners.Person] that weren't sent keep
 // their values, because older clients don't know them.
-func (s *Server) putKeepingPerson(ctx context.Context, name string, p *partners.Partner, sent object, condition raftstore.Precondition) (created bool, index uint64, err error) {
+func (s *Server) putKeepingPerson(ctx context.Context, r *request, p *partners.Partner, sent object, condition raftstore.Precondition) (created bool, index uint64, err error) {
+	name := r.param
 	for {
 		// A new leader may not have applied the latest write yet.
 		if err := s.opts.Store.Linearize(ctx); err != nil {
 			return false, 0, err
 		}
 		old, exists := s.opts.Partners.Partners()[name]
+		if err := r.caller.checkPostbackChange(&old.Value, p); err != nil {
+			return false, 0, err
+		}
 		if sent["display_name"] == nil {
 			p.DisplayName = old.Value.DisplayName
 		}
@@ -157,6 +161,19 @@ func (s *Server) putKeepingPerson(ctx context.Context, name string, p *partners.
 		}
 		return created, index, err
 	}
+}
+
+// checkPostbackChange returns a problem if next sends other requests than old, and p isn't an admin. Whoever chooses
+// them can reach the nodes' private network, and have the secret headers of any partner sent elsewhere.
+func (p principal) checkPostbackChange(old, next *partners.Partner) error {
+	sameMethod := old.Method == next.Method || next.URL == ""
+	sameSecrets := old.Secret == next.Secret && maps.Equal(old.Headers, next.Headers)
+	if p.hasAnyScope(adminOnly) || old.URL == next.URL && old.Body == next.Body && sameMethod && sameSecrets {
+		return nil
+	}
+	problem := api.NewProblem(api.KindForbidden, "the url, method, body, headers and secret of a partner's postbacks can only be changed with the scope %s", api.ScopeAdmin)
+	problem.Scopes = toStrings(adminOnly)
+	return problem
 }
 
 // withoutHeaderValues removes the offending value from a problem with a partner's secret headers.
