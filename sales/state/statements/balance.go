@@ -173,7 +173,7 @@ func (v view) balance(partner string, now time.Time) (Balance, error) {
 	}
 	b.Payable, b.Held, b.Payout = payable, held.sum(), reserved.payout
 	if len(months) > 0 {
-		if b.Restore, err = v.restoreSince(slices.Min(slices.Collect(maps.Keys(months)))); err != nil {
+		if b.Restore, err = v.restoreSince(partner, slices.Min(slices.Collect(maps.Keys(months)))); err != nil {
 			return b, err
 		}
 	}

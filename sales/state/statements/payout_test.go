@@ -6,6 +6,7 @@ import (
 	"math/big"
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -107,6 +108,37 @@ func TestPayoutPaysExactlyWhatWasExported(t *testing.T) {
 		}
 		if !total.Paid.Equal(sent) || !total.Commission.Equal(commission) {
 			t.Fatalf("round %d: %v of %v is paid, want %v of %v", round, total.Paid, total.Commission, sent, commission)
+		}
+	}
+}
+
+func TestRestoreWarnsOfStatementsAheadOfTheCalendar(t *testing.T) {
+	log, now := moduletest.New(t, Bucket), time.Date(2026, 12, 10, 0, 0, 0, 0, time.UTC)
+	log.Clock = func() time.Time { return now }
+	amount := money.Amount("5").Decimal()
+	// Each round pays one more month. Only the third follows a restore.
+	for round, restored := range []bool{false, false, true, false} {
+		log.Apply(now, func(tx *module.Tx, _ module.Stamp) (module.Result, error) {
+			err := Book(tx, &Sale{
+				Partner: "mia", Number: uint32(round), Sold: now,
+				Amounts: Amounts{Sales: 1, Revenue: amount, Currency: "USD", Commission: amount, CommissionCurrency: "USD"},
+			})
+			if restored {
+				err = errors.Join(err, afterRestore(tx, module.Restore{Restored: now}))
+			}
+			return module.Result{}, err
+		})
+		balances, err := New(log).Balances(now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := balances[0].Restore != nil; got != restored {
+			t.Errorf("round %d: the balance has a warning: %t, want %t", round, got, restored)
+		}
+		now = now.Add(time.Hour)
+		pay := Pay{Month: MonthOf(now) + Month(round), Payable: map[string]Money{"mia": balances[0].Payable}}
+		if err := applyEncoded(log, pay, DecodePay); err != nil {
+			t.Fatal(err)
 		}
 	}
 }

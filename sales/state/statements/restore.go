@@ -23,23 +23,29 @@ func afterRestore(tx *module.Tx, r module.Restore) error {
 	return viewOf(tx.Bolt).putJSON(tx, keyRestore, Restore{BackupTime: r.Taken, Estimated: r.Estimated, RestoredAt: r.Restored})
 }
 
-// restoreOf returns the latest restore if it may have forgotten a payment of st, and otherwise nil. That is the case
-// for an unpaid statement of a month that had begun by then.
+// restoreOf returns the latest restore if it may have forgotten a payment of st, and otherwise nil.
 func (v view) restoreOf(st *Statement) (r *Restore, err error) {
 	if st.Payment != nil || st.Lines == 0 {
 		return nil, nil
 	}
-	return v.restoreSince(st.Month)
+	return v.restoreSince(st.Partner, st.Month)
 }
 
-// restoreSince returns the latest restore if it was in month m or later, and otherwise nil.
-func (v view) restoreSince(m Month) (r *Restore, err error) {
+// restoreSince returns the latest restore if the partner's statement for m could have had lines by then, and otherwise
+// nil. A month that hadn't begun could have had lines if the months before it were paid early, as payouts do.
+func (v view) restoreSince(partner string, m Month) (r *Restore, err error) {
 	if err := v.getJSON(keyRestore, &r); r == nil || err != nil {
 		return nil, err
 	}
 	c, err := v.calendar()
-	if err != nil || m > c.monthOf(r.RestoredAt) {
+	if err != nil {
 		return nil, err
+	}
+	for earlier := c.monthOf(r.RestoredAt); earlier < m; earlier++ {
+		var p *Payment
+		if err := v.getJSON(monthKey(keyPayment, partner, earlier), &p); err != nil || p == nil || p.At.After(r.RestoredAt) {
+			return nil, err
+		}
 	}
 	return r, nil
 }
