@@ -66,17 +66,24 @@ func (p *Plan) nameOf(v *api.ImportedPartner) (string, error) {
 			return "", advice.Newf("the partner %s already exists as %q; use that name, or another slug or coupon", name, other).WithCode(advice.NameTaken)
 		}
 	}
-	if _, exists := p.existing[name]; exists {
+	// Different people's names can have the same Latin spelling, so that alone must not decide who gets payout details.
+	// checkPartner compares the coupons.
+	identified := v.Label == name || latinName(v.Slug) == name || len(v.Coupons) > 0
+	known, exists := p.existing[name]
+	if exists && (identified || v.Payout == nil) {
 		return name, nil
 	}
 	var namesakes []string
 	for other, e := range p.existing {
-		if strings.EqualFold(e.Value.DisplayName, v.Label) {
+		if other == name || strings.EqualFold(e.Value.DisplayName, v.Label) {
 			namesakes = append(namesakes, other)
 		}
 	}
 	if slices.Sort(namesakes); len(namesakes) > 1 {
 		return "", advice.Newf("several partners are called %q; write %s instead", v.Label, api.OneOf(namesakes)).WithCode(advice.NameTaken)
+	}
+	if other := known.Value.DisplayName; other != "" && !strings.EqualFold(other, v.Label) && !strings.EqualFold(name, v.Label) {
+		return "", advice.Newf("the partner %s already exists as %q; write that if it is the same person, or else choose another name", name, other).WithCode(advice.NameTaken)
 	}
 	if len(namesakes) == 1 {
 		return namesakes[0], nil
