@@ -19,6 +19,7 @@ var reviewReasons = map[string]string{
 	"before_connection": "the order is older than its store's connection, so its commission may have been paid already",
 	"not_refunded":      "the order was canceled, but the store has reported no refund",
 	"same_number":       "a sale with this order number but another amount was added by hand",
+	"self_referral":     "the buyer gave the partner's own email address",
 }
 
 // withAction appends an element to the path of a conversion, which may have a query.
