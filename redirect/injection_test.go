@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -41,10 +42,6 @@ type injectionTester struct {
 	r         *bufio.Reader
 	slugs     []string
 	wantNames string // header names of a normal redirect, one per line
-
-	// copiesQuery is set if the links pass on the visitor's query, which keeps its backslashes. Browsers
-	// read a backslash as a slash only before the query.
-	copiesQuery bool
 
 	head, names, location []byte // of the latest request and its response
 
@@ -105,7 +102,7 @@ func (i *injectionTester) put(target string, groups bool) {
 			continue
 		}
 		for at := range 3 {
-			l := newLink(kind.slug, target, func(l *link.Link) { l.Match = kind.match; l.Query = link.QueryMode(n % 3) })
+			l := newLink(kind.slug, target, func(l *link.Link) { l.Match = kind.match; l.Query = link.QueryMode(at) })
 			l.Slug = strings.Replace(l.Slug, strconv.Itoa(n), fmt.Sprintf("%d-%d", n, at), 1)
 			switch at {
 			case 1:
@@ -124,6 +121,9 @@ func (i *injectionTester) put(target string, groups bool) {
 		}
 	}
 }
+
+// dropsQuery matches the requests for those links of put that don't pass on the visitor's query.
+var dropsQuery = regexp.MustCompile(`^GET /[epr]\d+-0`)
 
 // valuePlacements lists the ways in which a visitor can append a value to the path of a link.
 var valuePlacements = []func(value string) string{
@@ -245,9 +245,11 @@ func (i *injectionTester) checkRedirect(t testing.TB) {
 	if err != nil || u.Scheme != "https" || u.Host != injectionHost || u.User != nil {
 		t.Fatalf("%q leads to %q (%v)", i.head, i.location, err)
 	}
+	// A query that is passed on keeps its backslashes. Browsers read one as a slash only before the query.
+	copiesQuery := !dropsQuery.Match(i.head)
 	beforeQuery, _, _ := bytes.Cut(i.location, []byte("?"))
 	for at, c := range i.location {
-		isCopied := i.copiesQuery && at > len(beforeQuery)
+		isCopied := copiesQuery && at > len(beforeQuery)
 		if c <= ' ' || c >= 0x7f || c == '\\' && !isCopied {
 			t.Fatalf("%q leads to %q", i.head, i.location)
 		}

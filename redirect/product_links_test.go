@@ -19,7 +19,7 @@ func FuzzProductLink(f *testing.F) {
 	}
 	f.Add("discount/MIA10?redirect=%2Fproducts%2F%25E5%25B8%25BD&variant=7&cid=1")
 
-	i := &injectionTester{r: bufio.NewReaderSize(nil, 64<<10), n: &node{t: f, table: table.New()}, copiesQuery: true}
+	i := &injectionTester{r: bufio.NewReaderSize(nil, 64<<10), n: &node{t: f, table: table.New()}}
 	i.n.startWith(redirect.Options{Secrets: fixedSecrets}, i.n.table, &discardLog{})
 	i.n.put(partnerfile.ShopLink("mia", "https://"+injectionHost+"/shoes?cid={click_id}"))
 	i.send = i.sendOverPipe(f)
