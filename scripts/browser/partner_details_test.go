@@ -35,4 +35,9 @@ func TestPartnerDetails(t *testing.T) {
 	p.waitText("Changes saved.", "<b>Li</b>", "Wise: na@x.example")
 	p.click("History")
 	p.waitText("the partner <b>Li</b>", "Payout details", "Replaced")
+
+	// Whoever pays must be able to tell namesakes apart.
+	n.call("PUT", "/v1/partners/li", `{"display_name":"<b>Li</b>","coupons":["LI5"],"commission":{"percent":"5"}}`)
+	p.visit("partners")
+	p.visit("statements", "<b>Li</b> (li)", "<b>Li</b> (lina10)")
 }

@@ -170,5 +170,5 @@ func TestManagerPaysAMonthOnAPhone(t *testing.T) {
 	p.waitText(dollars(paid) + " USD")
 	p.screenshot("statements-payouts")
 	open("History")
-	p.waitText("created the payout", "marked 9 statements")
+	p.waitText("created the payout", "marked 9 statements", "Søren Holm 10.41 USD")
 }

@@ -5,8 +5,8 @@ import { createStore } from "./store.js";
 
 const names = createStore(new Map());
 
-/** partnerLabel returns the text to show for the partner with a short name. */
-export const partnerLabel = (name) => names.get().get(name) ?? name;
+/** partnerLabel returns the text to show for the partner with a short name, or fallback if it knows none. */
+export const partnerLabel = (name, fallback = name) => names.get().get(name) ?? fallback;
 
 /** loadPartners returns the response of GET /v1/partners, and remembers the display names. Namesakes get their short names added. */
 export async function loadPartners(signal) {

@@ -16,7 +16,7 @@ const PaymentTerms = ({ user }) => user.program_payment_terms && html`<p class="
 
 /** Earnings shows the partner's balance and a chart. */
 export function Earnings({ user, params }) {
-  const { name, commission } = user.partner;
+  const { name, commission, coupons } = user.partner;
   const history = useHistory(name);
   const period = readPeriod(params);
   const measures = commission ? ["commission", "sales", "revenue", "clicks"] : ["clicks", "sales", "revenue"];
@@ -24,6 +24,7 @@ export function Earnings({ user, params }) {
   return html`
     <${Page} title="Earnings" actions=${share} description=${commission && `You earn ${describeTerms(commission)}`}>
       <${Card}><${Loaded} result=${history}>${({ total }) => html`<${Balance} total=${total} />`}<//><${PaymentTerms} user=${user} /><//>
+      ${!user.can.readLinks && coupons.length > 0 && html`<${Card} title="Your coupons"><${Coupons} codes=${coupons} /><//>`}
       <${Summary} title="Performance" period=${period} measures=${measures} actions=${html`<${PeriodPicker} period=${period} />`} />
     <//>`;
 }

@@ -2,10 +2,13 @@
 import { amount, dateTime, money } from "../lib/format.js";
 import { html } from "../lib/preact.js";
 
+/** None stands for a missing value. On a phone, a table omits a cell that has nothing else. */
+export const None = () => html`<span class="none">–</span>`;
+
 /** Money shows amounts by currency, such as { USD: "5", EUR: "7.5" }, each on its own line. */
 export function Money({ amounts }) {
   const entries = Object.entries(amounts ?? {});
-  if (entries.length === 0) return "–";
+  if (entries.length === 0) return html`<${None} />`;
   return entries.map(([currency, decimal]) => html`<span class="money">${amount(decimal, currency).slice(0, -currency.length)}<small>${currency}</small></span>`);
 }
 

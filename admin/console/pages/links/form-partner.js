@@ -87,10 +87,9 @@ export function PartnerFields({ form, user }) {
   const hostOf = (url) => url.trim().replace(/^https?:\/\//i, "").split(/[/?#]/)[0];
   const applying = (code) => mapDestinations(values, (url) => (takesCoupon(url) && hostOf(url) === hostOf(values.target) ? withCoupon(url, code) : url));
   const choose = (partner) => form.set({ partner, ...(own.includes(coupon) ? applying("") : {}) });
-  const labelOf = (partner) => (partner.settings.display_name ? `${partner.settings.display_name} (${partner.name})` : partner.name);
   return html`
     <div class="fields wide">
-      <${SelectField} name="partner" label="Partner" options=${[["", "No partner"], ...partners.map((partner) => [partner.name, labelOf(partner)])]}
+      <${SelectField} name="partner" label="Partner" options=${[["", "No partner"], ...partners.map((partner) => [partner.name, partnerLabel(partner.name)])]}
         hint=${values.partner && "The destination gets the click ID, so that sales are credited."} value=${name} onChange=${choose} />
       ${user.coupon_links && codes.length > 0 && html`
         <${SelectField} label="Coupon" options=${[["", "Don't apply a coupon"], ...codes.map((code) => [code, `Apply ${code} at checkout`])]}

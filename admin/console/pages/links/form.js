@@ -2,6 +2,7 @@ import { shortURL } from "../../lib/address.js";
 import { get, linkPath, patch, post } from "../../lib/api.js";
 import { linkName, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useId, useState } from "../../lib/preact.js";
 import { href, linkHref, navigate } from "../../lib/router.js";
 import { CheckboxField, FieldError, Form, Section, TextField, useForm } from "../../ui/form.js";
@@ -54,7 +55,7 @@ export function LinkForm({ link, isNew, user }) {
   const [conflict, setConflict] = useState(null);
   const [slugChosen, setSlugChosen] = useState(Boolean(link.slug));
   const { values } = form;
-  const origin = link.partner ? { href: href("partner", { name: link.partner }), label: "Partner" } : { href: href("links"), label: "Links" };
+  const origin = link.partner ? { href: href("partner", { name: link.partner }), label: partnerLabel(link.partner) } : { href: href("links"), label: "Links" };
   const back = isNew ? origin : { href: linkHref(link), label: linkName(link) };
 
   // rebase moves the user's edits to the current version of the link.

@@ -17,7 +17,7 @@ const objectNouns = { domain: "the domain", partner: "the partner", store: "the 
 const otherLabels = {
   payout: "Payout details", url: "Postback URL", params: "Parameters", scopes: "Role", expires_at: "Expires", tz: "Time zone", kind: "Type", statuses: "Statuses",
   "commission.percent": "Commission in percent", "commission.amount": "Commission per sale", "commission.currency": "Commission currency",
-  "commission.hold_days": "Hold period in days", "commission.renewal_months": "Months of renewals", payout_share: "Share of the payout in percent",
+  "commission.hold_days": "Holding period in days", "commission.renewal_months": "Months of renewals", payout_share: "Share of the revenue in percent",
 };
 
 /** describeCounts lists what happens to records, as in "created 2 links and deleted 1 link". verbs are for created, updated and deleted. */
@@ -46,10 +46,12 @@ export function describeAction(change) {
   }
   if (change.what === "settings") return "changed the settings";
   if (change.what === "link") return verbOf(change);
-  if (change.what !== "token") return `${verbOf(change)} ${objectNouns[change.what] ?? change.what} ${change.what === "partner" ? partnerLabel(change.name) : change.name}`;
+  if (change.what === "partner") return `${verbOf(change)} ${objectNouns.partner} ${partnerLabel(change.name)}`;
+  if (change.what !== "token") return `${verbOf(change)} ${objectNouns[change.what] ?? change.what} ${change.name}`;
   const token = change.after ?? change.before;
   const name = token?.name || token?.note || token?.partner || "an unnamed token";
-  return change.after ? `gave access to ${name}` : `revoked the access of ${name}`;
+  const who = name === token?.partner ? partnerLabel(name) : name;
+  return change.after ? `gave access to ${who}` : `revoked the access of ${who}`;
 }
 
 /** describeLinks names the links of a change or of an undo. total is their number, which may be larger than the list. */

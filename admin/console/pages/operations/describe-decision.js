@@ -1,7 +1,7 @@
 // These functions describe the entries of the history that record a decision about money, or the download of a backup.
 import { amount, money, plural } from "../../lib/format.js";
-import { hasAmount, monthName } from "../partners/terms.js";
 import { partnerLabel } from "../../lib/partner-names.js";
+import { hasAmount, monthName } from "../partners/terms.js";
 
 // The history has amounts such as "80.5 USD".
 const revenue = (state) => amount(...state.amount.split(" "));
@@ -12,10 +12,10 @@ const order = (name) => (name === "without a number" ? "a sale without an order 
 const statuses = { sale: "Sale", lead: "Lead", rejected: "Rejected" };
 
 function describePayment({ name, before, after, others = [] }) {
-  if (!after) return `reopened ${name}'s statement for ${monthName(before.month)}`;
+  if (!after) return `reopened ${partnerLabel(name)}'s statement for ${monthName(before.month)}`;
   if (others.some((other) => other.after.month !== after.month)) return `marked ${others.length + 1} statements as paid`;
   if (others.length > 0) return `marked ${plural(others.length + 1, "statement")} for ${monthName(after.month)} as paid`;
-  const statement = `${name}'s statement for ${monthName(after.month)}`;
+  const statement = `${partnerLabel(name)}'s statement for ${monthName(after.month)}`;
   return hasAmount(after.amount) ? `marked ${statement} as paid` : `closed ${statement} without a payment`;
 }
 
@@ -23,7 +23,7 @@ function paymentFields(change) {
   const { others = [] } = change;
   const paid = ({ before, after }) => (hasAmount((after ?? before).amount) ? money((after ?? before).amount) : "nothing");
   const { reference } = change.after ?? change.before;
-  const amounts = others.length > 0 ? [change, ...others].map((payment) => `${payment.name} ${paid(payment)}`).join("; ") : paid(change);
+  const amounts = others.length > 0 ? [change, ...others].map((payment) => `${partnerLabel(payment.name)} ${paid(payment)}`).join("; ") : paid(change);
   return [{ label: "Amount", after: amounts }, reference && { label: "Reference", after: reference }];
 }
 

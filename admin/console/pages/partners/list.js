@@ -8,8 +8,9 @@ import { Button } from "../../ui/button.js";
 import { TextField } from "../../ui/form.js";
 import { Badge, Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
 import { PeriodPicker, readPeriod } from "../../ui/period.js";
+import { fold } from "../../ui/picker.js";
 import { Table } from "../../ui/table.js";
-import { Money } from "../../ui/values.js";
+import { MeasureValue } from "../reports/measures.js";
 import { Warnings } from "../reports/notes.js";
 import { openPartnerDialog } from "./form.js";
 import { rateOf, termsOf } from "./terms.js";
@@ -30,9 +31,9 @@ function Name({ partner: { name, problem, refused } }) {
 
 function PartnerTable({ partners, report, params }) {
   const figures = new Map(report?.rows.map((row) => [row.partner, row]));
-  const search = (params.get("q") ?? "").trim().toLowerCase();
+  const search = fold(params.get("q") ?? "");
   const rows = partners
-    .filter(({ name, settings }) => [name, partnerLabel(name), settings.email ?? "", ...(settings.coupons ?? [])].some((text) => text.toLowerCase().includes(search)))
+    .filter(({ name, settings }) => [name, partnerLabel(name), settings.email ?? "", ...(settings.coupons ?? [])].some((text) => fold(text).includes(search)))
     .map((partner) => ({ ...partner, figures: figures.get(partner.name) ?? (report ? noFigures : {}) }));
   const sort = { key: params.get("sort") ?? "name", descending: params.has("descending") };
   const direction = sort.descending ? -1 : 1;
@@ -44,8 +45,8 @@ function PartnerTable({ partners, report, params }) {
     { title: "Rate", phone: "untitled", class: "number", cell: ({ settings }) => rateOf(termsOf(settings)) },
     { title: "Clicks", class: "number", sortKey: "clicks", cell: (row) => count(row.figures.clicks) },
     { title: "Sales", class: "number", sortKey: "sales", cell: (row) => count(row.figures.sales) },
-    { title: "Revenue", class: "number", cell: (row) => html`<${Money} amounts=${row.figures.revenue} />` },
-    { title: "Commission", phone: "end", class: "number", cell: (row) => html`<${Money} amounts=${row.figures.commission} />` },
+    { title: "Revenue", class: "number", cell: (row) => html`<${MeasureValue} row=${row.figures} name="revenue" />` },
+    { title: "Commission", phone: "end", class: "number", cell: (row) => html`<${MeasureValue} row=${row.figures} name="commission" />` },
   ];
   return html`
     <${Table} label="Partners" columns=${columns} rows=${rows} rowKey=${({ name }) => name} empty=${html`<${Empty} title="No partner matches your search." />`}

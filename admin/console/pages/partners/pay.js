@@ -1,5 +1,6 @@
 import { post } from "../../lib/api.js";
 import { dateTime, money, plural } from "../../lib/format.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
 import { Form, TextField, useForm } from "../../ui/form.js";
@@ -13,15 +14,15 @@ import { currentMonth, hasAmount, isNegative, monthName } from "./terms.js";
 export const isPayable = (statement) => statement.status === "open" && statement.total.lines > 0 && !statement.pending_payout;
 
 /** payeeName returns the display name of the partner of a statement, or of an item of a payout. */
-export const payeeName = ({ partner, payee }) => payee?.name ?? partner;
+export const payeeName = ({ partner, payee }) => partnerLabel(partner, payee?.name);
 
 /** ChangedPayees points out the statements or items of a payout whose payout details have changed since the last payment. */
 export function ChangedPayees({ rows }) {
-  const changed = rows.map(({ payee }) => payee).filter((payee) => payee?.changed);
+  const changed = rows.filter(({ payee }) => payee?.changed);
   return changed.length > 0 && html`
     <${Notice} tone="warning">
       <strong>Payout details have changed.</strong> Confirm them with the partner before you pay.
-      ${changed.map((payee) => html`<div><bdi>${payee.name}</bdi>: ${payee.account || "removed"}, since ${dateTime(payee.set_at)}</div>`)}
+      ${changed.map((row) => html`<div><bdi>${payeeName(row)}</bdi>: ${row.payee.account || "removed"}, since ${dateTime(row.payee.set_at)}</div>`)}
     <//>`;
 }
 

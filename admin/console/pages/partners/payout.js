@@ -1,6 +1,7 @@
 import { download, get, post } from "../../lib/api.js";
 import { day, money, plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
+import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useState } from "../../lib/preact.js";
 import { href, navigate } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
@@ -23,7 +24,7 @@ const itemColumns = [
 ];
 
 const leftOutColumns = [
-  { title: "Partner", cell: (row) => (row.reason === "deleted" ? row.name : partnerLink(row.partner, row.name)) },
+  { title: "Partner", cell: (row) => (row.reason === "deleted" ? row.name : partnerLink(row.partner, partnerLabel(row.partner, row.name))) },
   { title: "Reason", phone: "untitled", cell: (row) => row.detail },
   { title: "Amount", class: "number", phone: "end", cell: (row) => html`<${Money} amounts=${{ [row.currency]: row.amount }} />` },
 ];

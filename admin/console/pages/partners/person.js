@@ -53,5 +53,5 @@ export function PersonCard({ partner: { name, settings } }) {
     settings.payout_replaced && ["Payout details changed", dateTime(settings.payout_set_at)],
     ["Note", settings.note],
   ];
-  return html`<${Card} title="Details" description="Only admins and managers see these."><${Details} items=${items} /><//>`;
+  return html`<${Card} title="Details" description="Only Managers and admins see these."><${Details} items=${items} /><//>`;
 }

@@ -27,7 +27,7 @@ export function CurrencyDetails({ total, names }) {
   const rates = user.can.readSettings ? html`<a href=${address}>exchange rates</a>` : "exchange rates";
   const advice = mixed.every((name) => total.converted?.[name])
     ? html`Amounts marked ≈ are converted at your current ${rates}.`
-    : html`To see one total, set ${rates} for all currencies.`;
+    : html`To see one total, ${user.can.admin ? "set" : "ask an admin to set"} ${rates} for all currencies.`;
   return html`
     <details class="currencies note">
       <summary>Amounts by currency</summary>

@@ -103,6 +103,7 @@ function Connection({ store, params, user, reload }) {
   return html`
     ${store.problem && html`<${Notice} tone="bad">Orders from this store aren't being tracked: ${store.problem}<//>`}
     ${store.waiting > 0 && !store.problem && html`<${Notice}>${plural(store.waiting, "event is", "events are")} waiting to be processed.<//>`}
+    ${!user.can.admin && !store.has_secret && html`<${Notice}>Ask an admin to finish connecting this store.<//>`}
     ${user.can.admin && isNew && html`<${Card} title="Connect ${storeKinds[store.kind].title}">${setup}<//>`}
     ${user.can.admin && !isNew && html`
       <div class="store-setup">

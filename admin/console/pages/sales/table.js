@@ -6,7 +6,7 @@ import { href, linkHref } from "../../lib/router.js";
 import { Badge, Empty, Loaded } from "../../ui/page.js";
 import { Pager, usePages } from "../../ui/paging.js";
 import { Table } from "../../ui/table.js";
-import { Money, Time } from "../../ui/values.js";
+import { Money, None, Time } from "../../ui/values.js";
 import { reviewReasons } from "./review-reasons.js";
 
 /** statusOptions lists the statuses of a sale for a SelectField. */
@@ -64,7 +64,10 @@ export function SaleLink({ sale, user }) {
 }
 
 /** PartnerName names a partner, with a link to its page if the user may open that. */
-export const PartnerName = ({ name, user }) => (name && user.can.manage ? html`<a href=${href("partner", { name })}>${partnerLabel(name)}</a>` : name || "–");
+export function PartnerName({ name, user }) {
+  if (!name) return html`<${None} />`;
+  return user.can.manage ? html`<a href=${href("partner", { name })}>${partnerLabel(name)}</a>` : name;
+}
 
 function columnsFor(sales, user) {
   const order = (sale) => (user.can.readClicks && !user.partner ? html`<a href=${saleHref(sale)}>${orderName(sale)}</a>` : orderName(sale));
