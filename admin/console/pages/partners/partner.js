@@ -69,7 +69,7 @@ export default function Partner({ params, user }) {
         ${tab === "" && html`<${Overview} partner=${partner} params=${params} user=${user} onChange=${list.reload} />`}
         ${tab === "sales" && html`<${Card} flush><${SalesTable} query=${{ partner: name }} hide=${["Partner"]} user=${user} /><//>`}
         ${tab === "statements" && html`<${Statements} name=${name} />`}
-        ${tab === "postbacks" && html`<${Postbacks} partner=${partner} onChange=${list.reload} />`}`}
+        ${tab === "postbacks" && html`<${Postbacks} partner=${partner} user=${user} onChange=${list.reload} />`}`}
       <//>
     <//>`;
 }

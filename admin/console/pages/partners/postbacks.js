@@ -123,14 +123,16 @@ function Refused({ partner: { name, refused }, onResent }) {
 }
 
 /** Postbacks shows the settings and the delivery of a partner's outgoing postbacks. It calls onChange when the partner must be loaded again. */
-export function Postbacks({ partner, onChange }) {
+export function Postbacks({ partner, user, onChange }) {
   const { settings } = partner;
   const edit = async () => (await openDialog((close) => html`<${PostbackDialog} partner=${partner} close=${close} />`)) && onChange();
   if (!settings.url) {
-    const action = html`<${Button} onClick=${edit}>Set up postbacks<//>`;
+    const action = user.can.admin ? html`<${Button} onClick=${edit}>Set up postbacks<//>` : html`<p class="muted">An admin can set that up.</p>`;
     return html`<${Card}><${Empty} title="No outgoing postbacks." action=${action}>If this partner has a tracker, Turnout can notify it of each sale.<//><//>`;
   }
-  const actions = html`<${Button} onClick=${() => sendTest(partner.name)}>Send a test<//><${Button} onClick=${edit}>Edit postbacks<//>`;
+  const actions = html`
+    <${Button} onClick=${() => sendTest(partner.name)}>Send a test<//>
+    ${user.can.admin && html`<${Button} onClick=${edit}>Edit postbacks<//>`}`;
   const headers = Object.keys(settings.headers ?? {});
   return html`
     ${partner.problem && html`<${Notice} tone="bad">Postbacks have been failing since ${dateTime(partner.since)}: ${partner.problem}<//>`}
