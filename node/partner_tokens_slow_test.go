@@ -69,7 +69,7 @@ func TestPartnerTokens(t *testing.T) {
 	token := strings.TrimSpace(on("tokens", "create", "--partner", "mia").Want(t, exitOK).Out)
 	for _, n := range []*inprocess.Node{a, b} {
 		for path, want := range map[string]string{
-			"/v1/session":                       `"scopes":["links:read","clicks:read","reports:read"],"partner":{"name":"mia","tags":["mia"],"links":[],"params":{},"coupons":["MIA10"],"commission":{"percent":"10"},"display_name":"Mia Müller"}`,
+			"/v1/session":                       `"scopes":["links:read","clicks:read","reports:read"],"coupon_links":true,"partner":{"name":"mia","tags":["mia"],"links":[],"params":{},"coupons":["MIA10"],"commission":{"percent":"10"},"display_name":"Mia Müller"}`,
 			"/v1/links/mine":                    `"tags":["mia"],"note":""`,
 			"/v1/export":                        `"slug":"shared"`,
 			"/v1/clicks?node=all":               `"query":{"sub1":"story"}`,

@@ -53,7 +53,7 @@ func TestUndo(t *testing.T) {
 	on("links", "restore", "go/b").Want(t, exitFailure, "already")
 	on("links", "restore", "go/none").Want(t, exitFailure, "the history has no exact link")
 
-	ann("undo", id(changes[4])).Want(t, exitFailure, "about settings") // the creation of her token
+	ann("undo", id(changes[4])).Want(t, exitFailure, "about more than links") // the creation of her token
 }
 
 // withoutTimes removes the fields that an undo does not restore from an export.
