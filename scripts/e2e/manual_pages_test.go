@@ -44,8 +44,10 @@ eventually has go/summer-deal turnout top`,
 	},
 	"docs/bans.md": {
 		before: summerDeal,
-		after:  "api GET bans",
-		want:   []string{`"reason":"ticket 4711"`, "banned: 100 points", `"bans":[{"prefix":"203.0.113.7/32"`, `"bans":[]`},
+		// A ban reaches the fraud engine a moment after its response.
+		replace: []string{"turnout explain", `until [[ $(turnout explain go/summer-deal --ip 203.0.113.7) = *banned:* ]] || ((SECONDS > 60)); do :; done; turnout explain`},
+		after:   "api GET bans",
+		want:    []string{`"reason":"ticket 4711"`, "banned: 100 points", `"bans":[{"prefix":"203.0.113.7/32"`, `"bans":[]`},
 	},
 	"docs/benchmarks.md": {skipped: map[string]string{"scripts/bench": manualBenchmark}},
 	"docs/click-ids.md": {
