@@ -45,7 +45,7 @@ eventually has go/summer-deal turnout top`,
 	"docs/bans.md": {
 		before: summerDeal,
 		// A ban reaches the fraud engine a moment after its response.
-		replace: []string{"turnout explain", `until [[ $(turnout explain go/summer-deal --ip 203.0.113.7) = *banned:* ]] || ((SECONDS > 60)); do :; done; turnout explain`},
+		replace: []string{"turnout explain", `banned() { [[ $(turnout explain go/summer-deal --ip 203.0.113.7) = *banned:* ]]; }; eventually banned; turnout explain`},
 		after:   "api GET bans",
 		want:    []string{`"reason":"ticket 4711"`, "banned: 100 points", `"bans":[{"prefix":"203.0.113.7/32"`, `"bans":[]`},
 	},
