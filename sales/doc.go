@@ -52,5 +52,5 @@
 //     click IDs take the same path, and reports add them to the revenue of their link or tag.
 //   - Package [turnout/sales/files/partnerfile] creates partners and their links.
 //
-// Package [turnout/sales/files/payoutfile] writes what is payable as files for PayPal and Wise.
+// Package [turnout/sales/files/payoutfile] writes the amounts payable as files for PayPal and Wise.
 package sales

@@ -23,7 +23,7 @@ const (
 	orderTimeout = 5 * time.Second
 	// capacityVisitors is enough to keep the nodes busy, and few enough for every load balancer's limit.
 	capacityVisitors = 96
-	// senderDelay is how long the manual says that all nodes need to learn about a sender.
+	// senderDelay is the documented time in which all nodes learn about a sender.
 	senderDelay = 5 * time.Second
 )
 

@@ -54,7 +54,7 @@ func (s *Service) Plan(balances []statements.Balance, payees map[string]api.Paye
 	return p
 }
 
-// A reason says why an amount is left out. The zero value means that it isn't.
+// A reason explains why an amount is left out. The zero value means that it isn't.
 type reason struct{ code, text string }
 
 func (s *Service) checkPartner(b *statements.Balance, payee api.Payee, exists bool) reason {

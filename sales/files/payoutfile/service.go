@@ -1,4 +1,4 @@
-// Package payoutfile selects what is payable through PayPal Payouts or Wise's batch payments, and writes the files that
+// Package payoutfile selects the amounts payable through PayPal Payouts or Wise's batch payments, and writes the files that
 // those services read.
 //
 // The formats follow PayPal's pages "Payouts Web" and "Currency codes", and Wise's help articles 2663302 (batch

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// A Person says who a partner is, and how the partner is paid. All fields are optional. They aren't
+// A Person holds the personal and payout details of a partner. All fields are optional. They aren't
 // encrypted, because they must survive a restore into a cluster that has other keys.
 type Person struct {
 	DisplayName string  `json:"display_name,omitempty"`
@@ -18,7 +18,7 @@ type Person struct {
 	Payout      *Payout `json:"payout,omitempty"`
 	Note        string  `json:"note,omitempty"`
 
-	// The remaining fields are set when a write is applied, whatever the write says.
+	// The remaining fields are set when a write is applied, and ignored in its input.
 	PayoutSetAt    time.Time `json:"payout_set_at,omitzero"`    // when Payout was last set, changed or removed
 	PayoutReplaced bool      `json:"payout_replaced,omitempty"` // the partner has had other payout details
 }
