@@ -88,12 +88,14 @@ func TestTakeoverShipsWhatSinksLack(t *testing.T) {
 			testwait.True(t, "a report "+when, func() bool {
 				report = api.Report{}
 				try(t, json.Unmarshal(n.call(200, "GET", "/v1/reports?by=device", nil), &report))
-				return len(report.MissingNodes) == 0 && report.Behind == 0
+				// Until a node has noticed that the restarted holder is back, it may use the copy of the holder's own clicks.
+				otherGaps := slices.ContainsFunc(report.Gaps, func(g api.ReportGap) bool { return g.Node != "c" })
+				return len(report.MissingNodes) == 0 && report.Behind == 0 && !otherGaps
 			})
 			if got := report.Total.Clicks + report.Total.Invalid; got != 7 {
 				t.Errorf("%s, node %s counts %d clicks, want 7", when, n.id(), got)
 			}
-			if len(report.Gaps) != 1 || report.Gaps[0].Node != "c" || report.Gaps[0].From.Before(lastClick.Add(-5*time.Second)) {
+			if len(report.Gaps) != 1 || report.Gaps[0].From.Before(lastClick.Add(-5*time.Second)) {
 				t.Errorf("%s, node %s has the gaps %+v, want one of node c that begins after its last copy", when, n.id(), report.Gaps)
 			}
 		}
