@@ -106,11 +106,15 @@ func (f front) start(dir string, nodes []*turnoutServer) (addr string, stop func
 	if f.tls {
 		addr = secure
 	}
-	return addr, func() { terminate(cmd) }, waitFor("load balancer", func() error {
+	if err := waitFor("load balancer", func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err != nil {
 			return err
 		}
 		return conn.Close()
-	})
+	}); err != nil {
+		terminate(cmd)
+		return "", nil, err
+	}
+	return addr, func() { terminate(cmd) }, nil
 }
