@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -15,7 +16,11 @@ func TestImportRejectsRedirectsToThemselves(t *testing.T) {
 	}{
 		{"same address", "", header + "a,https://go.example/a\nb,http://GO.example:80/b?x=1\nc,/c\n", []int{2, 3, 4}},
 		{"other addresses", "", header + "a,https://go.example/b\nb,https://shop.example/b\nc,https://go.example:8443/c\n", nil},
-		{"another spelling", "", header + "a,https://go.example/a/\nB,https://go.example/b\n", []int{2, 3}},
+		{"another spelling", "", header + "a,https://go.example/a/\nB,https://go.example/b\n", nil},
+		{"spellings that lead to each other", "", header + "aB,/Ab\nAb,/aB\n", []int{3}},
+		{"another spelling under a prefix", "", header + "a/b,/a/b/\na/*,https://e.com/\n", []int{2}},
+		{"another spelling with a loop in its fallback", "", "slug,target,fallback\na,/a/,https://go.example/a\n", []int{2}},
+		{"pattern", "", "slug,target\n/a-*,/a-new\n/b-*,/c\n", []int{2}},
 		{"another spelling that has a link", "", header + "a,https://go.example/a/\nB,https://go.example/b\na/,https://e.com/\nb,https://e.com/\n", nil},
 		{"prefix", "", header + "old/*,https://go.example/old/new/{+path}\n/*,https://go.example/home\n", []int{2, 3}},
 		{"prefix whose target has a link", "", header + "old/*,https://go.example/old/new/{+path}\n/*,https://go.example/home\nhome,https://e.com/\nold/new/*,https://e.com/\n", nil},
@@ -95,5 +100,26 @@ func TestOnlyStrictImportsRejectPages(t *testing.T) {
 	// Lines must not disappear among notices that aren't listed.
 	if _, result := a.post(path+"redirects-file", strings.Repeat("/a /b 200\n", 120)).want(t, 200, "").counts(t); result.Rejected != 70 {
 		t.Errorf("got %d of 120 rewrites rejected, want 70", result.Rejected)
+	}
+}
+
+func TestImportLimitsRespellings(t *testing.T) {
+	file := "old,new\n"
+	for i := range 103 {
+		file += fmt.Sprintf("/p%d,/p%[1]d/\n", i)
+	}
+	got := newTestServer(t).post("/v1/import?domain=go.example&scheme=https", file).want(t, 200, "")
+	if _, r := got.counts(t); r.Created != 100 || r.Rejected != 3 {
+		t.Errorf("got %s, want 100 links created and 3 rejected", got.body)
+	}
+}
+
+func TestImportRejectsPatternsThatAPrefixHides(t *testing.T) {
+	const file = "old,new\n/a/{id},/x/{id}\n/b/{id},/y/{id}\n/a/*,/z\n"
+	for _, mode := range []string{"", "&dry_run=true"} {
+		got := newTestServer(t).post("/v1/import?domain=go.example&scheme=https"+mode, file).want(t, 200, "")
+		if _, r := got.counts(t); r.Created != 2 || len(r.Errors) != 1 || r.Errors[0].Line != 2 {
+			t.Errorf("%q: got %s, want only line 2 rejected", mode, got.body)
+		}
 	}
 }

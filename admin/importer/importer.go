@@ -129,11 +129,13 @@ type Importer struct {
 	regexes  regexSet // regex links of the file
 	// shadowing holds the imported links that will be checked for conflicts with another domain's
 	// links.
-	shadowing  shadowCandidates
-	suspects   []*suspect // items that may redirect to themselves
-	batch      batch      // batch being filled
-	batchLimit int        // size in bytes at which the batch is flushed
-	spare      batch      // written batch whose slices can be reused
+	shadowing   shadowCandidates
+	suspects    []*suspect      // items that may redirect to themselves
+	patterns    []linkfile.Item // items that another link may hide
+	respellings respellings
+	batch       batch // batch being filled
+	batchLimit  int   // size in bytes at which the batch is flushed
+	spare       batch // written batch whose slices can be reused
 	// finishBatch waits for the batch that is being written. It is nil if no write is in progress.
 	finishBatch func() error
 	result      api.ImportResult
@@ -234,8 +236,10 @@ func (in *Importer) collectNotices(r *linkfile.Reader) {
 	for _, n := range r.Notices() {
 		in.result.Notices = append(in.result.Notices, api.Notice{Line: n.Line, Slug: api.Clip(n.Slug), Notice: n.Text, Times: n.Times, Advice: n.Advice})
 	}
-	if in.duplicateRows.Times > 0 {
-		in.result.Notices = append(in.result.Notices, in.duplicateRows)
+	for _, n := range []api.Notice{in.duplicateRows, in.respellings.notice} {
+		if n.Times > 0 {
+			in.result.Notices = append(in.result.Notices, n)
+		}
 	}
 }
 
@@ -259,6 +263,9 @@ func (in *Importer) readItems(r *linkfile.Reader) error {
 	if err := in.resolveSuspects(); err != nil {
 		return err
 	}
+	if err := in.resolvePatterns(); err != nil {
+		return err
+	}
 	in.result.Skipped = r.Skipped()
 	if domain, none := r.NoDefault(); none && in.opts.Replace {
 		in.required.get(domain).noDefault = true
@@ -270,13 +277,17 @@ func (in *Importer) readItems(r *linkfile.Reader) error {
 }
 
 // processItem validates a link or settings item. It rejects an invalid item, holds back an item
-// that may redirect to itself, and accepts all others.
+// that may be hidden or redirect to itself, and accepts all others.
 func (in *Importer) processItem(it linkfile.Item) error {
 	if it.Err == nil {
 		it.Err = in.validate(&it)
 	}
 	if it.Err != nil {
 		in.reject(it, it.Err)
+		return nil
+	}
+	if it.Pattern != "" {
+		in.holdPattern(it)
 		return nil
 	}
 	if s := in.findSuspect(it); s != nil {

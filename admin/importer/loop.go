@@ -167,27 +167,26 @@ func (in *Importer) holdSuspect(s *suspect) {
 	in.suspects = append(in.suspects, s)
 }
 
-// resolveSuspects imports the suspects whose targets belong to another link, and rejects the rest.
+// resolveSuspects imports the suspects whose targets belong to another link or are respellings, and rejects the rest.
 // It must be called after the last item of the file.
 func (in *Importer) resolveSuspects() error {
 	suspects := in.suspects
 	if in.suspects = nil; len(suspects) == 0 {
 		return nil
 	}
-	// Links are tallied only after their batch has been written.
-	if err := in.flush(); err != nil {
-		return err
-	}
-	if err := in.awaitBatch(); err != nil {
+	if err := in.completeTally(); err != nil {
 		return err
 	}
 	compiled := map[string]*regexp.Regexp{}
+	var exact []*suspect
 	for _, s := range suspects {
 		taken, err := in.isTakenByPath(s)
 		switch {
 		case err != nil:
 		case taken || in.isTakenByRegex(s, compiled):
 			err = in.acceptItem(s.item)
+		case s.link.Match == link.Exact:
+			exact = append(exact, s)
 		default:
 			in.reject(s.item, s.loopError())
 		}
@@ -195,7 +194,24 @@ func (in *Importer) resolveSuspects() error {
 			return err
 		}
 	}
+	// A prefix link that was just accepted can hide a respelling.
+	if err := in.completeTally(); err != nil {
+		return err
+	}
+	for _, s := range exact {
+		if err := in.acceptRespelling(s); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// completeTally writes the accepted links, which are tallied only after that.
+func (in *Importer) completeTally() error {
+	if err := in.flush(); err != nil {
+		return err
+	}
+	return in.awaitBatch()
 }
 
 // isTakenByPath reports whether an exact or prefix link, in the file or in the store, takes

@@ -51,7 +51,7 @@ func (in *Importer) runStrictMerge(file io.Reader, size int64) error {
 		return err
 	}
 	// Reset the state that the second pass collects again, so that nothing is counted twice.
-	in.regexes, in.tally, in.duplicateRows = regexSet{}, tally{}, api.Notice{}
+	in.regexes, in.tally, in.duplicateRows, in.respellings = regexSet{}, tally{}, api.Notice{}, respellings{}
 	in.result.Warned, in.result.Warnings = 0, []api.LineError{}
 	in.given = linkowner.NewTally(in.cfg.Partners)
 	return in.runMerge(spool)

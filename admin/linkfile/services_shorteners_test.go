@@ -26,7 +26,7 @@ func TestShorteners(t *testing.T) {
 			"2 go.example tents -> https://shop.example/t\n3 go.example stoves -> https://go.example/cooking\n", opts(domain("go.example"), scheme("https"))},
 		{"a path without the scheme", "slug,target\nstoves,/cooking\n", "2 refused: the target \"/cooking\" is only a path; set the old server's address…\n", opts()},
 		{"another system's placeholders", "from_path,slug,target\n,/blog/:post,https://e.com/:post\n,/a/*,https://e.com/:splat\n,a/:b,https://e.com/\n",
-			"2 refused: slug: :post is another system's placeholder…\n3 refused: slug: :splat is…\n4 a/:b -> https://e.com/\n", opts()},
+			"2 regex (?i)^/blog/([^/]+)/?$ -> https://e.com/{+1}\n3 prefix a/* -> https://e.com/{+path}\n4 a/:b -> https://e.com/\n", opts()},
 		{"Redirection without a header", "/old,https://shop.example/new,0,302\n^/p/(.*),https://shop.example/$1,1,301\n/plain,https://shop.example/\n/q/(.*),https://shop.example/q/$1\n", `
 1 old -> https://shop.example/new
 2 1 regex ^/p/(.*) -> https://shop.example/{+1} 301

@@ -25,6 +25,10 @@ type Item struct {
 	// or both would match the same paths.
 	Displaces *link.Key
 
+	// Pattern is the path with placeholders, such as /posts/{id}, from which a table's regex link was made.
+	// The item must be rejected if another link takes precedence for that path.
+	Pattern string
+
 	// Merged holds the other entries that became rules of Link. They share its fate.
 	Merged []Item
 

@@ -152,6 +152,7 @@ func (o *Options) DefaultDomain() string { return cmp.Or(o.Domain, link.AnyDomai
 type Explicit struct {
 	Domain, Status bool
 	LiteralSlug    bool // the slug must not be passed through CleanSlug
+	Located        bool // LocateLink has been called
 }
 
 // Complete finishes a link that was read from one of Turnout's own formats. It applies the
@@ -160,25 +161,15 @@ type Explicit struct {
 // KeepStored function, the caller must set it first.
 func (o *Options) Complete(it *Item, explicit Explicit, t *Text, line int) error {
 	l := it.Link
-	if !explicit.Domain && o.Domain != "" {
-		l.Domain = o.Domain
-	}
 	if !explicit.Status && o.Status != 0 {
 		l.Status = o.Status
 	}
 	if l.Status == 410 { // a disabled link responds with 410
 		l.Enabled, l.Status = false, 302
 	}
-	if !explicit.LiteralSlug {
-		before := l.Slug
-		if !explicit.Domain && o.Domain != "" && useRelatedHost(l) {
-			t.Note(line, Clip(before), "addresses on other hosts of the site became links on those hosts, not on %s", o.Domain)
-		}
-		if err := CleanSlug(l, explicit.Domain || o.Domain != ""); err != nil {
+	if !explicit.Located {
+		if err := o.LocateLink(l, explicit, t, line); err != nil {
 			return err
-		}
-		if before != l.Slug {
-			t.Note(line, l.Slug, "slugs were cleaned up: spaces, host, percent-encoding and leading slash removed")
 		}
 	}
 	if p := o.Prefix; p != "" && l.Slug != "" && !o.Replaces {
@@ -220,6 +211,26 @@ func (o *Options) Complete(it *Item, explicit Explicit, t *Text, line int) error
 				*l = literal
 				keep(l, stored)
 			}
+		}
+	}
+	return nil
+}
+
+// LocateLink is the step of [Options.Complete] that sets the domain of l and cleans up its slug.
+func (o *Options) LocateLink(l *link.Link, explicit Explicit, t *Text, line int) error {
+	if !explicit.Domain && o.Domain != "" {
+		l.Domain = o.Domain
+	}
+	if !explicit.LiteralSlug {
+		before := l.Slug
+		if !explicit.Domain && o.Domain != "" && useRelatedHost(l) {
+			t.Note(line, Clip(before), "addresses on other hosts of the site became links on those hosts, not on %s", o.Domain)
+		}
+		if err := CleanSlug(l, explicit.Domain || o.Domain != ""); err != nil {
+			return err
+		}
+		if before != l.Slug {
+			t.Note(line, l.Slug, "slugs were cleaned up: spaces, host, percent-encoding and leading slash removed")
 		}
 	}
 	return nil

@@ -119,7 +119,7 @@ func statusColumn() column {
 		switch strings.ToLower(s) {
 		case "active", "enabled", "live", "publish", "published", "archived": // archived links still redirect
 			return nil
-		case "approved", "confirmed", "verified", "implemented", "deployed", "done": // in the plan for a site's move
+		case "approved", "confirmed", "verified", "implemented", "deployed", "done", "created", "ready", "ok", "redirect", "redirected", "moved": // in the plan for a site's move
 			return nil
 		case "inactive", "disabled", "paused":
 			l.Enabled = false
@@ -129,12 +129,20 @@ func statusColumn() column {
 		case "temporary":
 			s = "302"
 		}
+		if len(s) > len("301") && redirectStatus.MatchString(s) {
+			s = strings.TrimFunc(s, func(r rune) bool { return r < '0' || r > '9' })
+		}
 		if setNumber(l, s) != nil {
 			return fmt.Errorf("%q is not the status of a redirect; write 301, 302, 303, 307 or 308", entry.Clip(s))
 		}
 		return nil
 	}
 	return c
+}
+
+// saysPageStays reports whether s is a status that the plan for a site's move gives to a page that doesn't move.
+func saysPageStays(s string) bool {
+	return s[0] != '3' && slices.Contains([]string{"200", "keep", "kept", "same", "unchanged", "no change", "no redirect"}, strings.ToLower(s))
 }
 
 // isForwardingPage reports whether s is one of the types of Pretty Links and similar programs that

@@ -33,12 +33,16 @@ func (s sample) most(f func(string) bool) bool {
 }
 
 func (s sample) hasAddresses() bool { return s.most(sheet.IsAddress) }
-func (s sample) hasStatuses() bool  { return s.most(redirectStatus.MatchString) }
+
+// hasStatuses reports whether most values are statuses, apart from those of pages that stay.
+func (s sample) hasStatuses() bool {
+	return slices.DeleteFunc(slices.Clone(s), saysPageStays).most(redirectStatus.MatchString)
+}
 
 var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
 	targetName     = regexp.MustCompile(`(?i)target|destination`)
-	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]|permanent|temporary)$`)
+	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
 
 // hasSlugs reports whether most values are distinct words or paths.
@@ -148,11 +152,26 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			h.columns[i] = columnNamed(field)
 		}
 	}
+	// Names such as "Old Wix URL" are too many to list, so one of their words has to do.
+	if !hadSlug && mapping["slug"] == "" {
+		h.useOnly("slug", h.findAddresses(samples, oldWords, newWords))
+	}
+	if h.has("slug") && mapping["target"] == "" && (!hadSlug || oldWords.Mentioned(h.names[h.indexOf("slug")])) {
+		h.useOnly("target", h.findAddresses(samples, newWords, oldWords))
+	}
 	// Next to "Old path", the only other addresses are the new ones. Next to "Slug", they could be
 	// anything, because such a table may only update other fields.
 	if !hadSlug && h.has("slug") && mapping["target"] == "" {
 		h.useOnly("target", h.findUnused(samples, sample.hasAddresses))
 	}
+}
+
+// findAddresses returns the indexes of the unused columns of addresses whose names have one of words, but
+// none of opposites.
+func (h *header) findAddresses(samples []sample, words, opposites sheet.Words) []int {
+	return slices.DeleteFunc(h.findUnused(samples, sample.hasAddresses), func(i int) bool {
+		return !words.Mentioned(h.names[i]) || opposites.Mentioned(h.names[i])
+	})
 }
 
 // addOriginalAsSlug handles a table with "Original URL" and "Redirect to" but no slug. Its original URL is
@@ -173,16 +192,31 @@ func (h *header) addOriginalAsSlug(mapping map[string]string) {
 var redirectToNames = sheet.NewWords("redirect to, redirects to")
 
 // addVagueStatus finds the status among the columns with vagueStatusNames, if it has no column yet.
-// Such a column also replaces a "Redirect type" whose values aren't statuses.
+// Such a column also replaces a "Redirect type" whose values aren't statuses, and adds to a "Status"
+// that only has words such as "live".
 func (h *header) addVagueStatus(samples []sample) {
 	found := slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) })
 	if i := h.indexOf("status"); i >= 0 && len(found) == 1 && sheet.Fold(h.names[i]) == "redirecttype" && !samples[i].hasStatuses() {
 		h.columns[i] = nil
+	} else if i >= 0 && len(found) == 1 && !slices.ContainsFunc(samples[i], redirectStatus.MatchString) {
+		h.columns[found[0]] = h.columns[i]
 	}
 	h.useOnly("status", found)
 }
 
-func isVagueStatusName(name string) bool { return vagueStatusNames.Has(sheet.Fold(name)) }
+// mayHaveOtherStatus reports whether an unused column has a name that addVagueStatus considers.
+func (h *header) mayHaveOtherStatus() bool {
+	for i, name := range h.names {
+		if h.columns[i] == nil && isVagueStatusName(name) {
+			return true
+		}
+	}
+	return false
+}
+
+func isVagueStatusName(name string) bool {
+	return vagueStatusNames.Has(sheet.Fold(name)) || slices.Contains(columnAliases["status"], sheet.Fold(name))
+}
 
 // hasSuffixOf reports whether address ends in one of the values, as a short link ends in its slug.
 func (s sample) hasSuffixOf(address string) bool {

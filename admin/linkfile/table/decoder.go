@@ -68,7 +68,7 @@ func (r *tableDecoder) readHeader() error {
 	}
 	r.unnamed = r.Unnamed
 	h, _, _ := r.matchColumns(r.Names) // setColumns reports the error
-	if r.Unnamed || !h.has("slug") || !h.has("target") || !h.has("status") && slices.ContainsFunc(r.Names, isVagueStatusName) {
+	if r.Unnamed || !h.has("slug") || !h.has("target") || h.mayHaveOtherStatus() {
 		r.samples = sampleColumns(r.Preview(), len(r.Names))
 	}
 	if err = r.setColumns(r.Names, r.Line); err == nil {
@@ -143,6 +143,10 @@ func (r *tableDecoder) missingColumns(h *header) error {
 	}
 	for i, field := range missing {
 		m.InText("%s column=%s=%s", strings.Repeat(" and", i), field, placeholder).Offer(advice.Column(field, ""))
+	}
+	if unused, _ := h.unknown(); len(unused) > 0 {
+		const maxNames = 30
+		m.InText(" (unused columns: %s)", strings.Join(unused[:min(len(unused), maxNames)], ", "))
 	}
 	return m.WithCode(advice.MissingColumn)
 }
@@ -247,7 +251,8 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	l := link.New()
 	l.Query = r.query
 	var explicit entry.Explicit
-	var rowErr error
+	var rowErr, statusErr error
+	stays := false
 	var cell sheet.Cell
 	for i, col := range r.columns[:min(len(r.columns), c.Len())] {
 		if col == nil || c.IsEmpty(i) {
@@ -265,7 +270,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 				r.text.Note(line, "", "links that were cloaked or forwarded by a page, such as with the type %q, became ordinary redirects", strings.ToLower(cell.Text))
 				continue
 			}
-			explicit.Status = true
+			explicit.Status, stays = true, stays || saysPageStays(cell.Text)
 		case "slug":
 			explicit.LiteralSlug = cell.Literal
 		case "starts_at", "expires_at":
@@ -283,20 +288,24 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 			rowErr = errors.Join(rowErr, err)
 		case r.isOtherStatus(i, text):
 			m := advice.Newf("%v", err).InText("; to import all rows whatever their status, set skip_column=status")
-			rowErr = errors.Join(rowErr, advice.InField(col.name, m.Offer(advice.Set("skip_column", r.Names[i]))))
+			statusErr = advice.InField(col.name, m.Offer(advice.Set("skip_column", r.Names[i])))
+		case col.name == "status":
+			statusErr = col.fieldError(err)
 		default:
 			rowErr = errors.Join(rowErr, col.fieldError(err))
 		}
 	}
-	if err := c.CheckWidth(len(r.columns)); err != nil {
-		rowErr = err
+	if err := c.CheckWidth(len(r.columns)); err != nil && !r.extendNote(l, c) {
+		rowErr, statusErr = err, nil
 	}
-	if rowErr == nil && !explicit.Domain && r.isNotMoved(l) {
+	if rowErr == nil && !explicit.Domain && r.isNotMoved(l, stays) {
 		rowErr = errNotMoved
+	} else if statusErr != nil {
+		rowErr = errors.Join(statusErr, rowErr)
 	}
 	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
 	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
-		rowErr = r.convertWildcard(l, line)
+		rowErr = r.convertPattern(&it, &explicit, line)
 	}
 	if rowErr == nil {
 		rowErr = r.o.Complete(&it, explicit, r.text, line)
@@ -304,19 +313,41 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	if rowErr != nil {
 		return entry.Item{Slug: l.Slug, Err: rowErr}
 	}
-	noteMacros(l, r.text, line)
+	if it.Pattern == "" {
+		noteMacros(l, r.text, line)
+	}
 	return it
+}
+
+// extendNote handles a row with too many cells. If the last column is a note that follows a valid status, the
+// other cells are in their places, so it adds the rest of the row to the note. It reports whether it did.
+func (r *tableDecoder) extendNote(l *link.Link, c *sheet.Record) bool {
+	n := len(r.columns)
+	is := func(i int, field string) bool { return i >= 0 && r.columns[i] != nil && r.columns[i].name == field }
+	if !is(n-1, "note") || !is(n-2, "status") || !redirectStatus.MatchString(c.Field(n-2)) {
+		return false
+	}
+	rest := c.Strings()[n:]
+	// Another status suggests two rows that have lost the line break between them.
+	if slices.ContainsFunc(rest, redirectStatus.MatchString) {
+		return false
+	}
+	l.Note = strings.Join(append([]string{l.Note}, rest...), string(c.Separator)+" ")
+	return true
 }
 
 // errNotMoved marks a row that is skipped because it needs no link.
 var errNotMoved = errors.New("the old and the new address are the same")
 
 // isNotMoved reports whether l, as written in its row, has one address as its slug and its only target.
-// The plan for a site's move lists the pages that stay in this way. In a strict import, such a row is
-// left to be rejected as a loop.
-func (r *tableDecoder) isNotMoved(l *link.Link) bool {
+// The plan for a site's move lists the pages that stay in this way, or without a target and with a status
+// such as "keep", for which stays is set. In a strict import, such a row is left to be rejected.
+func (r *tableDecoder) isNotMoved(l *link.Link, stays bool) bool {
 	if r.Table == nil || r.hasMatch || r.o.Strict || r.o.Prefix != "" || !l.Enabled || l.Status == 410 || len(l.Rules)+len(l.Split) > 0 {
 		return false
+	}
+	if stays && l.Target == "" && r.target >= 0 {
+		return true
 	}
 	if strings.HasPrefix(l.Slug, "/") {
 		host, path, isURL := entry.SplitWebURL(l.Target)

@@ -39,12 +39,20 @@ var lastResortNames = map[string]sheet.Words{
 	"target": sheet.NewWords(`to url, to path, target path, target link, destination path, destination link, dest, dest url, dst, new, new url, new path,
 		new link, new address, new page, redirect, redirects to, redirect target, redirect path, redirect link, redirection, location, long, full url,
 		final url, original link, affiliate url, affiliate link, landing page, landing page url, href, link,
-		neu, neue url, nouvelle url, url nueva`),
+		neu, neue url, nouvelle url, url nueva, ziel, destino, destinazione, cible`),
 }
+
+// oldWords and newWords occur in the names of the columns for the two ends of a redirect.
+var (
+	oldWords = sheet.NewWords(`old, legacy, previous, former, source, from, alte, alter, quelle, von, ancien, ancienne, origine, origen, origem,
+		antigua, antiguo, antiga, antigo, vieja, vecchio, vecchia, oud, oude, gammal, gammel, stary, eski, старый`)
+	newWords = sheet.NewWords(`new, target, destination, to, neu, neue, neuer, ziel, nach, nouveau, nouvelle, cible, destino, nueva, nuevo,
+		nova, novo, nuovo, nuova, destinazione, nieuw, nieuwe, ny, nowy, yeni, новый`)
+)
 
 // vagueStatusNames lists the names of columns that hold the status only if their values are statuses.
 var vagueStatusNames = sheet.NewWords(`type, kind, action, http, http status code, redirect, redirect code, redirect status, redirect status code,
-	redirect style, redirection type, response, response code, typ, tipo`)
+	redirect style, redirection type, response, response code, expected status, typ, tipo, code http, código, codice, kod, код`)
 
 // suggestedFields maps column names to the link fields that they might correspond to. The match is
 // uncertain: a campaign, for example, can be a tag or a UTM parameter. These columns are therefore

@@ -1,57 +1,158 @@
 package table
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"turnout/admin/linkfile/entry"
 	"turnout/raftstore/link"
 )
 
-// capture matches a reference to a part of the path, as other systems write it in a target.
-var capture = regexp.MustCompile(`\$(?:\d\b|\{\d\})`)
+const bracketedName = `\{\pL[\pL\w-]*\}|\[\pL[\pL\w-]*\]|<\pL[\pL\w-]*>`
 
-// namedSegment matches a segment of a slug such as posts/{id}.
-var namedSegment = regexp.MustCompile(`/(\{\w+\})(?:/|$)`)
+var (
+	// placeholder matches what other systems and people write in a slug for a part of the path.
+	placeholder = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\(\.[*+]\)|\B\*[A-Za-z][\w-]*$|\.?\*+`)
+	// reference matches what they write in a target for that part.
+	reference = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\$(?:\d\b|\{\d\})|\B\*$`)
+	// foreignSyntax matches the placeholders that are never meant as text: a segment such as {id}, and a
+	// named group of a regular expression.
+	foreignSyntax = regexp.MustCompile(`/\{\w+\}(?:/|$)|\(\?P?<\w+>[^)]*\)`)
+)
 
-// namedWildcard matches the end of a slug such as posts/*rest.
-var namedWildcard = regexp.MustCompile(`/\*([\w-]+)$`)
+// maxPlaceholders is the number of groups that a target can refer to.
+const maxPlaceholders = 9
 
-// namedGroup matches a named group of a regular expression.
-var namedGroup = regexp.MustCompile(`\(\?P?<\w+>[^)]*\)`)
+// A slugPattern is a slug that has placeholders, such as posts/{id} or news-*.
+type slugPattern struct {
+	placeholders []string
+	texts        []string // the text before each placeholder, and after the last
+}
 
-// convertWildcard replaces $1 or a final * in the target of a prefix link with the macro for the rest
-// of the path. It fails if the slug is a pattern that can't be converted.
-func (r *tableDecoder) convertWildcard(l *link.Link, line int) error {
-	if !strings.ContainsAny(l.Slug, "*({") {
+func parseSlugPattern(slug string) slugPattern {
+	return slugPattern{placeholder.FindAllString(slug, -1), placeholder.Split(slug, -1)}
+}
+
+// placeholderName returns the name or number in a placeholder or reference. It is empty for a wildcard.
+func placeholderName(s string) string { return strings.Trim(s, "{}[]<>():$.*+") }
+
+func hasName(s string) bool { return placeholderName(s) != "" }
+
+// isPrefix reports whether the only placeholder stands for all that follows a slash.
+func (p slugPattern) isPrefix() bool {
+	if len(p.placeholders) != 1 || p.texts[1] != "" || !strings.HasSuffix(p.texts[0], "/") {
+		return false
+	}
+	return p.placeholders[0][0] != ':' && strings.Contains(p.placeholders[0], "*")
+}
+
+// regex returns an expression with a group for each placeholder. Like an exact link, it ignores case
+// and a trailing slash.
+func (p slugPattern) regex() string {
+	expr := "(?i)^"
+	for i, s := range p.placeholders {
+		expr += regexp.QuoteMeta(p.texts[i])
+		switch {
+		case s[0] == ':' && strings.HasSuffix(s, "*") && strings.HasSuffix(expr, "/"):
+			expr = strings.TrimSuffix(expr, "/") + "(?:/(.*))?"
+		case strings.Contains(s, "*"):
+			expr += "(.*)"
+		case strings.Contains(s, "+"):
+			expr += "(.+)"
+		default:
+			expr += "([^/]+)"
+		}
+	}
+	end := p.texts[len(p.placeholders)]
+	if end == "/" && strings.HasSuffix(expr, ")") && !strings.HasSuffix(expr, "([^/]+)") {
+		expr = strings.TrimSuffix(expr, ")") + "?)" // The wildcard must not capture that slash.
+	}
+	return expr + regexp.QuoteMeta(strings.TrimSuffix(end, "/")) + "/?$"
+}
+
+// indexOf returns the index of the placeholder that ref refers to, or -1 if there isn't exactly one.
+func (p slugPattern) indexOf(ref string) int {
+	name := placeholderName(ref)
+	if n, err := strconv.Atoi(name); err == nil && n <= len(p.placeholders) {
+		return n - 1
+	}
+	fits := func(s string) bool { return placeholderName(s) == name || ref == ":splat" && !hasName(s) }
+	i := slices.IndexFunc(p.placeholders, fits)
+	if slices.ContainsFunc(p.placeholders[i+1:], fits) {
+		return -1
+	}
+	return i
+}
+
+// convertTarget replaces the references in target with macros. It also returns the first reference that
+// has no placeholder. In the target of a plain wildcard, a name in brackets is a macro or text instead.
+func (p slugPattern) convertTarget(target string) (converted, unknown string) {
+	converted = reference.ReplaceAllStringFunc(target, func(ref string) string {
+		switch i := p.indexOf(ref); {
+		case ref == "*" && !strings.HasSuffix(target, "/*") && !strings.HasSuffix(target, "-*"):
+		case i >= 0 && p.isPrefix():
+			return "{+path}"
+		case i >= 0:
+			return fmt.Sprintf("{+%d}", i+1)
+		case ref[0] == '$' || ref == "*" || ref == ":splat" || slices.ContainsFunc(p.placeholders, hasName):
+			unknown = cmp.Or(unknown, ref)
+		}
+		return ref
+	})
+	return converted, unknown
+}
+
+// convertPattern turns the link of it into a prefix or regex link if its slug has placeholders. It fails if
+// the slug is a pattern that can't be converted.
+func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, line int) error {
+	l := it.Link
+	if !strings.ContainsAny(l.Slug, "*({[<") && !strings.Contains(l.Slug, "/:") {
 		return nil
 	}
-	const remedy = "%s is another system's placeholder; write a prefix such as blog/* with {+path} in the target, or add a column match with regex and write {1}"
-	if name := namedSegment.FindStringSubmatch(l.Slug); name != nil {
-		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip(name[1]))}
+	foreign := strings.Trim(foreignSyntax.FindString(l.Slug), "/")
+	if strings.HasPrefix(foreign, "(") {
+		return placeholderError("slug", foreign)
 	}
-	if name := namedWildcard.FindStringSubmatch(l.Slug); name != nil && strings.Contains(l.Target, "{"+name[1]+"}") {
-		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip("*"+name[1]))}
+	isPath := strings.Contains(l.Slug, "/")
+	if err := r.o.LocateLink(l, *explicit, r.text, line); err != nil {
+		return err
 	}
-	if group := namedGroup.FindString(l.Slug); group != "" {
-		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(remedy, entry.Clip(group))}
-	}
-	refs := capture.FindAllString(l.Target, -1)
-	isPrefix := strings.IndexAny(l.Slug, "*(") == len(l.Slug)-1 && strings.HasSuffix(l.Slug, "*") && !strings.HasSuffix(l.Slug, ".*")
-	target := l.Target
+	explicit.Located = true
+	path := "/" + strings.TrimPrefix(l.Slug, "/")
+	p := parseSlugPattern(path)
+	target, unknown := p.convertTarget(l.Target)
+	isUsed := target != l.Target
+	// Lists of broken links have addresses such as /blog/[slug], so a name is a placeholder only if the
+	// target uses one. A star in a short link such as 5* is text.
+	isPattern := isUsed || isPath && len(p.placeholders) > 0 && !slices.ContainsFunc(p.placeholders, hasName)
+	// "/(a|b)/.*" is a regular expression, and the dot in "/index.*" may or may not be text.
+	isClear := len(p.placeholders) <= maxPlaceholders && !strings.ContainsAny(strings.Join(p.texts, ""), `^$\|()[]{}`) &&
+		(p.isPrefix() || !slices.Contains(p.placeholders, ".*"))
 	switch {
-	case isPrefix && len(refs) > 0 && !slices.ContainsFunc(refs, func(ref string) bool { return !strings.Contains(ref, "1") }):
-		target = capture.ReplaceAllLiteralString(target, "{+path}")
-	case len(refs) > 0:
-		return &link.FieldError{Field: "target", Problem: fmt.Sprintf(remedy, refs[0])}
-	case isPrefix && strings.HasSuffix(target, "/*"):
-		target = strings.TrimSuffix(target, "*") + "{+path}"
-	}
-	if target != l.Target && l.Macros {
-		l.Target = target
-		r.text.Note(line, "", "$1 or * in the target of a slug that ends in * became {+path}, the rest of the path")
+	case unknown != "" && (isUsed || unknown[0] == '$' || isPattern):
+		return placeholderError("target", unknown)
+	case isUsed && (!isClear || !l.Macros):
+		return placeholderError("slug", p.placeholders[0])
+	case isPattern && isClear && p.isPrefix():
+		if l.Slug, l.Target = cmp.Or(p.texts[0][1:], "/")+"*", target; isUsed {
+			r.text.Note(line, "", "$1 or * in the target of a slug that ends in * became {+path}, the rest of the path")
+		}
+	case isPattern && isClear:
+		r.text.Note(line, l.Slug, "slugs with placeholders or wildcards became regex links")
+		l.Match, l.Slug, l.Target, it.Pattern = link.Regex, p.regex(), target, path
+	case foreign != "":
+		return placeholderError("slug", foreign)
+	case isPath && len(p.placeholders) > 0 && !(p.isPrefix() && p.placeholders[0] == "*"):
+		r.text.Note(line, l.Slug, "slugs that look like patterns match only that very text; for a part of the path that varies, write *")
 	}
 	return nil
+}
+
+func placeholderError(field, text string) error {
+	const format = "%s is another system's placeholder; write a prefix such as blog/* with {+path} in the target, or add a column match with regex and write {1}"
+	return &link.FieldError{Field: field, Problem: fmt.Sprintf(format, entry.Clip(text))}
 }

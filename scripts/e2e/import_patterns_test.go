@@ -1,0 +1,40 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestPatternsInTables checks where visitors land after the import of rows that become regex links.
+func TestPatternsInTables(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	n.call(200, "POST", "/v1/import?domain=127.0.0.1&scheme=https&strict=true", `old,new
+/blog,/blog/
+/cv/,/cv
+/About,/about
+/news-*,/all
+/*/feed,/rss/$1
+/old-*/,/new/$1/
+/tag/{term}/,/find?q={term}&a=1
+/p/:year/[name].html,/posts/[name]/:year
+/docs/:rest*,/help/:rest*
+`)
+	for path, want := range map[string]string{
+		"/blog": "/blog/", "/blog/": "",
+		"/cv/": "/cv", "/cv": "",
+		"/About": "/about", "/about": "",
+		"/News-2026/a": "/all", "/news": "",
+		"/a/b/feed/": "/rss/a/b",
+		"/old-a/":    "/new/a/",
+		"/tag/x&a=2": "/find?q=x%26a%3D2&a=1", "/tag/x/y": "",
+		"/p/2026/a%20b.html": "/posts/a%20b/2026", "/p/2026/a-html": "",
+		"/docs": "/help/", "/docs/a/b/": "/help/a/b/", "/docsy": "",
+	} {
+		if got := strings.TrimPrefix(n.follow(path).Header.Get("Location"), "https://127.0.0.1"); got != want {
+			t.Errorf("%s leads to %q, want %q", path, got, want)
+		}
+	}
+}
