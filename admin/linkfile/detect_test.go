@@ -46,6 +46,8 @@ func TestDetectByNameAndContent(t *testing.T) {
 		{"links.csv", "Old links,,,\n/a,https://e.com/,0.0,301\n", linkfile.Redirection},
 		{"links.csv", "slug,target,priority\n/a,https://e.com/,0\n", linkfile.CSV},
 		{"links.csv", `{"slug":"a","target":"https://e.com/"}`, linkfile.NDJSON},
+		{"links.csv", "http://g.co/a,https://e.com/1\nhttp://g.co/b,https://e.com/2\n", linkfile.CSV},
+		{"links.csv", "http://g.co/a,https://e.com/1\ng.co/b,https://e.com/2\n", linkfile.CloudflareBulk},
 		{".htaccess", "Options -Indexes\n", linkfile.Htaccess},
 		{"", "ErrorDocument 404 https://e.com/\n", linkfile.Htaccess},
 		{"", "[build]\n[[redirects]]\nfrom = \"/a\"\n", linkfile.NetlifyTOML},
@@ -69,6 +71,7 @@ func TestAmbiguousFileNeedsAFormat(t *testing.T) {
 	for _, tt := range []readTest{
 		{"several formats fit", plain, "end: line 1: the file fits several formats…set format=haproxy-map or format=rewrite-map or format=redirects-file\n", opts()},
 		{"only one format has the option", plain, "1 tents -> https://shop.example/tents append\n", opts(appending)},
+		{"full addresses need no scheme", "https://g.co/a,https://e.com/\n", "1 g.co a -> https://e.com/ 301\n", linkfile.Options{Scheme: "https"}},
 		{"only tables have columns", "Old,New\nRedirect /a,https://e.com/\n", "2 Redirect /a -> https://e.com/\n", linkfile.Options{Columns: map[string]string{"slug": "Old", "target": "New"}}},
 	} {
 		tt.run(t, linkfile.Auto)

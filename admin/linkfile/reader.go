@@ -83,6 +83,10 @@ func (r *Reader) init() error {
 			return err
 		}
 		r.options = r.format.withoutUnusedTime(r.options)
+		// Any table of full addresses looks like such a list, which has no use for the site's scheme.
+		if r.format == CloudflareBulk && (r.options.Scheme == "http" || r.options.Scheme == "https") {
+			r.options.Scheme = ""
+		}
 		err = r.format.checkOptions(&r.options)
 	} else {
 		err = checkFormat(r.format, h)

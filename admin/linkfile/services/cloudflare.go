@@ -231,9 +231,13 @@ var bulkSource = regexp.MustCompile(`^(https?://)?[\w*-]+(\.[\w-]+)+(/.*)?$`)
 var bulkTarget = regexp.MustCompile(`^[a-z]+://`)
 
 // IsCloudflareBulk reports whether the first row of a file looks like a bulk redirect, or like the
-// header of a bulk redirect list.
+// header of a bulk redirect list. It passes over plain pairs whose source starts with http://, which this
+// format rejects, so a file of only such pairs is left to be read as a table.
 func IsCloudflareBulk(h *entry.Head) bool {
 	for row := range sheet.HeadRows(h, table.CountNames) {
+		if len(row) == 2 && strings.HasPrefix(row[0], "http://") {
+			continue
+		}
 		return isBulkHeader(row) || len(row) > 1 && len(row) < 8 && bulkSource.MatchString(row[0]) && bulkTarget.MatchString(row[1])
 	}
 	return false

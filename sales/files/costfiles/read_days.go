@@ -81,8 +81,9 @@ func (f *File) checkTitlePeriod() bool {
 	if len(days) != 2 || f.isFuture(days[0]) {
 		return false
 	}
+	// A refused file needs a day too, or else the remaining checks would take all rows for totals.
+	f.titleDay = days[0]
 	if first, last := days[0].Format(time.DateOnly), days[1].Format(time.DateOnly); first == last {
-		f.titleDay = days[0]
 		f.table.Note("all rows are for %s, the period in the report's title", first)
 	} else {
 		f.table.Doubt(advice.Newf("the report has only totals for all days from %s to %s; %s", first, last, f.exportByDay()))
