@@ -7,6 +7,7 @@
 //	admin/      the admin HTTP API and the web console
 //	redirect/   answers visitors' requests and produces click records
 //	clicklog/   stores, counts and ships clicks
+//	sales/      turns postbacks and orders into commissions and statements
 //	raftstore/  links and all other replicated state
 //	internal/   utility packages
 package main
@@ -32,6 +33,7 @@ func main() {
 	if os.Getenv("GOMAXPROCS") == "" {
 		runtime.GOMAXPROCS(background.Processors(runtime.GOMAXPROCS(0)))
 	}
+	background.RelaxTimers()
 	os.Exit(command.Run(signalContext(), version, os.Args[1:], os.Stdout, os.Stderr))
 }
 

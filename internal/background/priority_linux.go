@@ -1,6 +1,7 @@
 package background
 
 import (
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -38,3 +39,16 @@ func shortenTimeSlice() {
 // Yield lets other threads that are waiting for this core run first. If there are none, it costs
 // one system call.
 func Yield() { _, _, _ = unix.RawSyscall(unix.SYS_SCHED_YIELD, 0, 0, 0) } // never fails
+
+// timerSlack is how late the kernel may wake a thread whose timeout has expired. The default is 50 µs.
+const timerSlack = 400 * time.Microsecond
+
+// RelaxTimers raises the timer slack of all current and future threads of the process.
+//
+// While goroutines make system calls, the runtime's monitor thread sleeps for only 20 µs at a time. Timers are
+// expensive in a virtual machine, so that thread can take over a tenth of a node's CPU time. The slack doesn't delay
+// a thread that is woken by the network or by another thread.
+func RelaxTimers() {
+	// This fails in a build with cgo, which keeps the default.
+	_, _, _ = syscall.AllThreadsSyscall(unix.SYS_PRCTL, unix.PR_SET_TIMERSLACK, uintptr(timerSlack), 0)
+}

@@ -9,3 +9,6 @@ func shortenTimeSlice() {}
 
 // Yield does nothing on this system.
 func Yield() {}
+
+// RelaxTimers does nothing on this system.
+func RelaxTimers() {}
