@@ -8,6 +8,7 @@ package money
 import (
 	"fmt"
 	"math/big"
+	"strconv"
 	"strings"
 
 	"github.com/shopspring/decimal"
@@ -34,8 +35,12 @@ const maxDecimalLen = 400
 // let a short input make later arithmetic arbitrarily expensive.
 func ParseDecimal(s string) (Decimal, bool) {
 	whole, fraction, _ := strings.Cut(s, ".")
-	if len(s) > maxDecimalLen || !ascii.IsDigits(strings.TrimPrefix(whole+fraction, "-")) {
+	digits := whole + fraction
+	if len(s) > maxDecimalLen || !ascii.IsDigits(strings.TrimPrefix(digits, "-")) {
 		return Decimal{}, false
+	}
+	if units, err := strconv.ParseInt(digits, 10, 64); err == nil { // several times as fast as big.Int
+		return decimal.New(units, int32(-len(fraction))), true
 	}
 	units, _ := new(big.Int).SetString(whole+fraction, 10)
 	return New(units, len(fraction)), true

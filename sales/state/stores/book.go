@@ -148,6 +148,7 @@ func DecodeBook(d *record.Decoder) (Book, error) {
 	if n > MaxUpdates {
 		d.Fail("number of events")
 	}
+	c.updates = slices.Grow(c.updates, min(n, MaxUpdates))
 	for ; n > 0 && d.Err() == nil; n-- {
 		c.updates = append(c.updates, readUpdate(d))
 	}

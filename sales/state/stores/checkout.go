@@ -60,6 +60,9 @@ func (m *merger) invoiceOf(paymentID string) (string, error) {
 // deduplicate returns the order under which the purchase of o is booked. If several orders describe the
 // purchase, that order gets the invoice's amounts and the best credit, and the others are withdrawn.
 func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
+	if len(o.payments) == 0 {
+		return namedOrder{id, *o}, nil
+	}
 	orders, err := m.purchase(id, o)
 	if len(orders) < 2 || err != nil {
 		return namedOrder{id, *o}, err

@@ -6,6 +6,7 @@
 package storeformat
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -17,6 +18,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"turnout/internal/strictjson"
 	"turnout/sales/state/stores"
@@ -214,6 +216,8 @@ type text string
 
 func (t *text) UnmarshalJSON(b []byte) error {
 	switch c := b[0]; {
+	case c == '"' && bytes.IndexByte(b, '\\') < 0 && utf8.Valid(b):
+		*t = text(b[1 : len(b)-1])
 	case c == '"':
 		return json.Unmarshal(b, (*string)(t))
 	case c == '-' || '0' <= c && c <= '9':
