@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// orderInterval is the time between two orders. The nodes are so small that more would take a
-	// noticeable share of their CPU time.
+	// orderInterval is the time between two orders. The nodes are so small that more would take
+	// most of their CPU time.
 	orderInterval = time.Second
 	// orderTimeout is how long Shopify waits, which is the least patient store.
 	orderTimeout = 5 * time.Second
@@ -32,7 +32,8 @@ type balancerBench struct {
 	*settings
 	front
 	cluster orderCluster
-	addr    string // for visitors and orders
+	factors []float64 // the loads, as multiples of the capacity
+	addr    string    // for visitors and orders
 }
 
 // printBalancers overloads three nodes behind each load balancer of the manual, while a store sends orders.
@@ -49,8 +50,13 @@ func (s *settings) printBalancers() error {
 		"once, and waits for %v. Only the first node has heard from its address, before all nodes were restarted.\n\n",
 		capacityVisitors, s.overload, orderInterval, orderTimeout)
 	for _, f := range s.fronts {
-		if err := (&balancerBench{settings: s, front: f}).run(); err != nil {
-			return fmt.Errorf("%s: %w", f.name, err)
+		// The smaller a node is, the more its periodic tasks distort the result. Only the highest load needs the smallest.
+		larger := f
+		larger.share *= 2
+		for _, b := range []balancerBench{{settings: s, front: f, factors: []float64{10}}, {settings: s, front: larger, factors: []float64{3, 1.5}}} {
+			if err := b.run(); err != nil {
+				return fmt.Errorf("%s: %w", f.name, err)
+			}
 		}
 	}
 	return nil
@@ -63,7 +69,7 @@ func (b *balancerBench) run() error {
 	}
 	template, _, _ := b.newTLSServers(cert)
 	template.args = append(template.args, "--trusted-proxy", "127.0.0.1")
-	nodes, stopNodes, err := startVoters(*template, filepath.Join(b.dir, b.name), "a", "b", "c")
+	nodes, stopNodes, err := startVoters(*template, filepath.Join(b.dir, fmt.Sprint(b.name, b.share)), "a", "b", "c")
 	if err != nil {
 		return err
 	}
@@ -87,7 +93,7 @@ func (b *balancerBench) run() error {
 	}
 	defer stop()
 	// Warm up at full speed. With little CPU time, a node would spend the first runs on page faults.
-	if _, err := b.capacity(); err != nil {
+	if _, err := b.surge(b.addr, append(b.surgeArgs(), "-concurrency", "32"), phase{duration: 3 * time.Second}); err != nil {
 		return err
 	}
 	if err := waitQuiet(nodes...); err != nil {
@@ -100,6 +106,9 @@ func (b *balancerBench) run() error {
 		}
 		removals = append(removals, remove)
 	}
+	if _, err := b.capacity(); err != nil { // The first orders after a start are expensive too.
+		return err
+	}
 	return b.measure()
 }
 
@@ -109,7 +118,7 @@ func (b *balancerBench) prepare() error {
 	if err := b.cluster.prepare([]mockstore.Store{mockstore.WooCommerce{}}); err != nil {
 		return err
 	}
-	if b.sendOrders("http://"+nodes[0].Listen, orderInterval).succeeded == 0 {
+	if b.sendOrders(probeAddr, "http://"+nodes[0].Listen, orderInterval).succeeded == 0 {
 		return errors.New("the first order was not accepted")
 	}
 	time.Sleep(senderDelay)
@@ -128,9 +137,16 @@ func (b *balancerBench) prepare() error {
 	return waitQuiet(nodes...)
 }
 
-// sendOrders sends orders to the base URL for the duration d, each as one event on a new connection.
-func (b *balancerBench) sendOrders(base string, d time.Duration) (count probeCount) {
-	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(probeAddr)}}
+func (b *balancerBench) baseURL() string {
+	if b.tls {
+		return "https://" + b.addr
+	}
+	return "http://" + b.addr
+}
+
+// sendOrders sends orders from the source address to the base URL for the duration d, each as one event on a new connection.
+func (b *balancerBench) sendOrders(source, base string, d time.Duration) (count probeCount) {
+	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(source)}}
 	client := &http.Client{Timeout: orderTimeout, Transport: &http.Transport{
 		DialContext: dialer.DialContext, DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: "orders.example.com", InsecureSkipVerify: true},
 	}}
@@ -167,7 +183,11 @@ func (b *balancerBench) surgeArgs() []string {
 
 // capacity returns the redirects per second while the nodes are always busy, but no visitor is turned away.
 func (b *balancerBench) capacity() (float64, error) {
-	measured := phase{duration: b.overload / 3}
+	measured := phase{duration: b.overload / 2}
+	// Booking takes as much of the nodes' time as it does during a load. Another address gets the priority.
+	var orders sync.WaitGroup
+	defer orders.Wait()
+	orders.Go(func() { b.sendOrders(proxyAddr, b.baseURL(), measured.duration) })
 	summary, err := b.surge(b.addr, append(b.surgeArgs(), "-concurrency", fmt.Sprint(capacityVisitors)), phase{duration: time.Second / 2}, measured)
 	if err != nil {
 		return 0, err
@@ -180,10 +200,6 @@ func (b *balancerBench) capacity() (float64, error) {
 
 // measure offers multiples of the capacity, and prints the results. It fails unless all orders are booked.
 func (b *balancerBench) measure() error {
-	base := "http://" + b.addr
-	if b.tls {
-		base = "https://" + b.addr
-	}
 	before, err := b.capacity()
 	if err != nil {
 		return err
@@ -191,11 +207,10 @@ func (b *balancerBench) measure() error {
 	t := table{header: []string{"capacity before and after", "arriving/s", "× the capacity", "redirects/s", "of the capacity", "median wait",
 		"2 to 4 s later: redirected", "median wait", "orders accepted", "client late by", "stolen"}}
 	lost := 0
-	// The highest load comes first, while the nodes know the store's address only from their files.
-	for _, factor := range []float64{10, 3, 1.5} {
+	for _, factor := range b.factors {
 		run, sent := overloadRun{rate: int(factor * before)}, make(chan probeCount, 1)
 		// An order before the overload would itself give the address priority.
-		time.AfterFunc(b.overload/4, func() { sent <- b.sendOrders(base, b.overload*3/4) })
+		time.AfterFunc(b.overload/4, func() { sent <- b.sendOrders(probeAddr, b.baseURL(), b.overload*3/4) })
 		err1 := b.applyLoad(b.addr, b.surgeArgs(), &run, int(before/2))
 		orders := <-sent
 		after, err2 := b.capacity()
