@@ -2,7 +2,6 @@ package storefront
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -43,6 +42,7 @@ type item struct {
 	ClickIDs []string       `json:"click_ids,omitempty"`
 	Coupons  []string       `json:"coupons,omitempty"`
 
+	encoded    []byte // value in waitingBucket; set only by add
 	seq        uint64 // key in waitingBucket
 	renumbered bool   // whether a rebuild removed that key while the item was being booked
 }
@@ -55,6 +55,7 @@ type inbox struct {
 	path   string
 	logger *slog.Logger
 	added  chan struct{} // receives a value when an item starts to wait
+	cache  itemCache
 
 	commitMu sync.Mutex // held while the file is written or rebuilt; acquired before mu
 
@@ -240,6 +241,10 @@ func (in *inbox) add(it *item) (outcome chan api.StoreEvent, err error) {
 		if total, _ := in.count(""); total >= maxWaiting {
 			return nil, errInboxFull
 		}
+		if it.encoded, err = encodeValue(it); err != nil {
+			return nil, err
+		}
+		in.cache.add(*it)
 		outcome = make(chan api.StoreEvent, 1)
 	}
 	return outcome, in.write(func(b *writeBatch) { b.added, b.outcomes = append(b.added, it), append(b.outcomes, outcome) })
@@ -318,7 +323,7 @@ func (b *writeBatch) apply(tx *bbolt.Tx) (err error) {
 	}
 	for _, it := range b.added {
 		if it.waiting() {
-			it.seq, err = appendJSON(waiting, it)
+			it.seq, err = appendValue(waiting, it.encoded)
 		} else {
 			err = addRecent(tx, &it.Event)
 		}
@@ -331,14 +336,19 @@ func (b *writeBatch) apply(tx *bbolt.Tx) (err error) {
 
 // appendJSON stores v under the bucket's next sequence number.
 func appendJSON(b *bbolt.Bucket, v any) (seq uint64, err error) {
-	value, err := json.Marshal(v)
-	if err == nil {
-		seq, err = b.NextSequence()
-	}
+	value, err := encodeValue(v)
 	if err != nil {
 		return 0, err
 	}
-	return seq, b.Put(seqKey(seq), withChecksum(value[:len(value)-1]))
+	return appendValue(b, value)
+}
+
+// appendValue is like appendJSON, for a result of encodeValue.
+func appendValue(b *bbolt.Bucket, value []byte) (seq uint64, err error) {
+	if seq, err = b.NextSequence(); err != nil {
+		return 0, err
+	}
+	return seq, b.Put(seqKey(seq), value)
 }
 
 func addRecent(tx *bbolt.Tx, e *api.StoreEvent) error {
@@ -366,7 +376,7 @@ func (in *inbox) oldest(limit int) (items []*item, err error) {
 	err = in.view(func(tx *bbolt.Tx) error {
 		c := tx.Bucket(waitingBucket).Cursor()
 		for k, v := c.First(); k != nil && len(items) < limit; k, v = c.Next() {
-			it, err := decodeItem(k, v)
+			it, err := in.cache.decode(k, v)
 			if err != nil {
 				return err
 			}

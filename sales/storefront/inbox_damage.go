@@ -31,6 +31,15 @@ func withChecksum(open []byte) []byte {
 	return fmt.Appendf(slices.Clip(open), "%s%d}", checksumField, crc32.ChecksumIEEE(open))
 }
 
+// encodeValue returns the struct v as JSON with a checksum.
+func encodeValue(v any) ([]byte, error) {
+	value, err := json.Marshal(v)
+	if err != nil {
+		return nil, err
+	}
+	return withChecksum(value[:len(value)-1]), nil
+}
+
 // decodeValue verifies and decodes a stored value.
 func decodeValue(value []byte, v any) error {
 	if i := bytes.LastIndex(value, []byte(checksumField)); i >= 0 && !bytes.Equal(value, withChecksum(value[:i])) {

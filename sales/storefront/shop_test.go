@@ -136,7 +136,21 @@ func (s *shop) parse(topic string, body []byte) *item {
 	if it.Event.Outcome == api.StoreEventInvalid {
 		s.t.Fatalf("%s is invalid: %s\n%s", topic, it.Event.Reason, body)
 	}
+	s.checkRoundTrip(it)
 	return it
+}
+
+// checkRoundTrip checks that an item is the same whether it comes from the inbox's cache or from its file.
+func (s *shop) checkRoundTrip(it *item) {
+	s.t.Helper()
+	var stored item
+	value, err := encodeValue(it)
+	if err == nil {
+		err = decodeValue(value, &stored)
+	}
+	if got, want := fmt.Sprintf("%+v", stored), fmt.Sprintf("%+v", *it); err != nil || got != want {
+		s.t.Fatalf("the stored item (error %v) is\n%s\nwant\n%s", err, got, want)
+	}
 }
 
 // book books the items that are not ignored, in one command.
