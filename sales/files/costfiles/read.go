@@ -53,7 +53,6 @@ type File struct {
 	env   Environment
 
 	day, end, click *moneytable.Column // nil if the file has no such column
-	titleDay        time.Time          // the day of all rows, if a title has it instead of a column
 	selectors       []selector
 	dateOrder       sheet.DateOrder
 	likelyOrder     sheet.DateOrder // suggested for the dates that dateOrder doesn't resolve
@@ -196,11 +195,9 @@ func (f *File) dayOfClick(text string) (time.Time, error) {
 	return time.Date(year, month, day, 0, 0, 0, 0, time.UTC), nil
 }
 
-// dayOfRow returns the date in the row's column of days, or in the title.
+// dayOfRow returns the date in the row's column of days.
 func (f *File) dayOfRow(cells []sheet.Cell) (time.Time, error) {
 	switch {
-	case !f.titleDay.IsZero():
-		return f.titleDay, nil
 	case f.day == nil:
 		return time.Time{}, errors.New("the row has an amount, but no click ID")
 	case cells[f.day.Index].Err != nil:

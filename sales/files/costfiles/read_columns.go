@@ -129,9 +129,6 @@ func (f *File) identify(cells []sheet.Cell) moneytable.Identity {
 		return moneytable.Complete
 	}
 	selects := len(f.selectors) == 0 || slices.ContainsFunc(f.selectors, func(s selector) bool { return !cells[s.Index].IsEmpty() })
-	if selects && !f.titleDay.IsZero() {
-		return moneytable.Complete
-	}
 	if f.day == nil || !selects {
 		return moneytable.Incomplete
 	}

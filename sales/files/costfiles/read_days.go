@@ -1,7 +1,6 @@
 package costfiles
 
 import (
-	"regexp"
 	"slices"
 	"time"
 
@@ -27,7 +26,7 @@ func (f *File) checkDays() {
 	if unknown && (len(dates) == 1 || len(dates) == 2 && dates[1].Index == dates[0].Index+1) {
 		f.day = dates[0]
 		t.Use(f.day, dayField)
-	} else if unknown && (len(dates) > 0 || !f.checkTitlePeriod()) {
+	} else if unknown {
 		t.DoubtMissing(advice.Newf("there is no column with the day; %s", f.exportByDay()), dayField)
 	}
 	// Next to a column of days, an end date is that of the campaign.
@@ -61,34 +60,6 @@ func (f *File) checkDays() {
 		t.Doubt(problem.InText(", or set column=day=%s if each row is one day", moneytable.Argument(f.day.Name)).
 			InSummary(", or use this column if each row is one day").Offer(advice.Column(dayField, f.day.Name)))
 	}
-}
-
-// periodSeparator matches the text between the first and the last day of a period.
-var periodSeparator = regexp.MustCompile(`\s+(?:-|to)\s+|\s*[–~]\s*`)
-
-// checkTitlePeriod looks for a title that is the period of the report, as Google Ads writes it, and reports
-// whether there is exactly one. A period of one day applies to all rows, and a longer one is a doubt. A date
-// on its own isn't a period, because it may be the day of the export.
-func (f *File) checkTitlePeriod() bool {
-	var days []time.Time
-	for _, title := range f.table.Titles() {
-		if ends := periodSeparator.Split(title, 3); len(ends) == 2 {
-			if first, last := f.parseDay(ends[0]), f.parseDay(ends[1]); first.err == nil && last.err == nil {
-				days = append(days, first.date, last.date)
-			}
-		}
-	}
-	if len(days) != 2 || f.isFuture(days[0]) {
-		return false
-	}
-	// A refused file needs a day too, or else the remaining checks would take all rows for totals.
-	f.titleDay = days[0]
-	if first, last := days[0].Format(time.DateOnly), days[1].Format(time.DateOnly); first == last {
-		f.table.Note("all rows are for %s, the period in the report's title", first)
-	} else {
-		f.table.Doubt(advice.Newf("the report has only totals for all days from %s to %s; %s", first, last, f.exportByDay()))
-	}
-	return true
 }
 
 // findDateOrder sets the order of day and month, as far as the options or the dates determine it,

@@ -184,15 +184,10 @@ func TestAmountsAreReadByColumn(t *testing.T) {
 }
 
 func TestDaysAndIDsOfCosts(t *testing.T) {
-	const oneDay = "Report\n20 December 2026 - 20 December 2026\nCampaign status,Campaign,Cost\nEnabled,Tea,9.00\nPaused,Cups,0.50\n"
 	const period = "Start date,End date,Campaign,Cost\n"
 	runLayoutTests(t, []layoutTest{
 		{"a weekday", "Day,Campaign,Cost\n\"Sun, Dec 20, 2026\",Tea,1\n", inferred, "Dec20 Tea 1"},
-		{"no day", "Report\n\"December 1, 2026 - December 20, 2026\"\nCampaign,Cost\nTea,9.00\nCups,0.50\nTotal,9.50\n", inferred, "refused: line 3: the report has only totals for all days from 2026-12-01 to 2026-12-20; " + new(File).exportByDay()},
-		{"one day in the title", oneDay + "Total: Campaigns, --,9.50\nTotal: Account,,9.50\n", inferred, "Dec20 Tea 9.00 | Dec20 Cups 0.50"},
-		{"a row of that day is missing", oneDay + "Total: Campaigns, --,12.00\n", inferred, "refused: line 6: the file's total is 12.00…"},
-		{"a comparison of two days", "19 December 2026 - 19 December 2026\n" + oneDay, inferred, "refused: line 4: there is no column with the day…"},
-		{"the day of the export", "Report\n2026-12-20\nCampaign,Cost\nTea,9.00\n", inferred, "refused: line 3: there is no column with the day…"},
+		{"no day", "Report\n\"December 1, 2026 - December 20, 2026\"\nCampaign,Cost\nTea,9.00\n", inferred, "refused: line 3: there is no column with the day; export the report with a row for each day…"},
 		{"a period", period + "2026-12-01,2026-12-20,Tea,9.00\n", inferred, "refused: line 2: the row covers all days from 2026-12-01 to 2026-12-20; export the report with a row for each day…"},
 		{"an open period", period + "2026-12-01,,Tea,9.00\n", inferred, "refused: line 2: the row covers all days from 2026-12-01 to an unknown end…"},
 		{"months", "Date,Campaign,Cost\n2026-11-01,Tea,9.00\n2026-12-01,Tea,8.00\n", inferred, `refused: line 1: the column "Date" may hold the start of a longer period…`},
