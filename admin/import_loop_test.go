@@ -123,3 +123,13 @@ func TestImportRejectsPatternsThatAPrefixHides(t *testing.T) {
 		}
 	}
 }
+
+func TestImportRejectsTheOppositeOfAStoredRespelling(t *testing.T) {
+	const url = "/v1/import?domain=go.example&scheme=https"
+	s := newTestServer(t)
+	s.post(url, "old,new\n/a,/a/\n").want(t, 200, "")
+	got := s.post(url, "old,new\n/a/,/a\n").want(t, 200, "")
+	if _, r := got.counts(t); r.Rejected != 1 {
+		t.Errorf("got %s, want the row rejected", got.body)
+	}
+}

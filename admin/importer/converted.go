@@ -1,12 +1,15 @@
 package importer
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
+	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
 
@@ -40,7 +43,12 @@ func (in *Importer) acceptRespelling(s *suspect) error {
 	if err != nil {
 		return err
 	}
-	if hidden || in.validate(&it) != nil || in.findSuspect(it) != nil {
+	// An earlier import may have stored a respelling that leads back.
+	next, err := in.cfg.Store.Get(link.Key{Domain: l.Domain, Match: link.Regex, Slug: "^" + regexp.QuoteMeta(s.path) + "$"})
+	if err != nil && !errors.Is(err, raftstore.ErrNotFound) {
+		return err
+	}
+	if mayLoop := err == nil && !in.replaces(next); mayLoop || hidden || in.validate(&it) != nil || in.findSuspect(it) != nil {
 		in.reject(s.item, s.loopError())
 		return nil
 	}

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"slices"
@@ -250,6 +251,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	}
 	l := link.New()
 	l.Query = r.query
+	l.Status = cmp.Or(r.o.Status, l.Status) // for a status such as "live"
 	var explicit entry.Explicit
 	var rowErr, statusErr error
 	stays := false

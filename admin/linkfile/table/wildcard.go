@@ -93,7 +93,7 @@ func (p slugPattern) indexOf(ref string) int {
 func (p slugPattern) convertTarget(target string) (converted, unknown string) {
 	converted = reference.ReplaceAllStringFunc(target, func(ref string) string {
 		switch i := p.indexOf(ref); {
-		case ref == "*" && !strings.HasSuffix(target, "/*") && !strings.HasSuffix(target, "-*"):
+		case ref == "*" && !strings.HasSuffix(target, "/*") && (p.isPrefix() || !strings.HasSuffix(target, "-*")):
 		case i >= 0 && p.isPrefix():
 			return "{+path}"
 		case i >= 0:
@@ -103,6 +103,14 @@ func (p slugPattern) convertTarget(target string) (converted, unknown string) {
 		}
 		return ref
 	})
+	if path, _, _ := strings.Cut(converted, "?"); strings.Contains(path, "*") && !p.isPrefix() {
+		unknown = cmp.Or(unknown, "*")
+	}
+	for _, s := range p.placeholders {
+		if s[0] == ':' && strings.Contains(converted, s) { // It follows a letter, as in v:id.
+			unknown = cmp.Or(unknown, s)
+		}
+	}
 	return converted, unknown
 }
 
@@ -113,11 +121,17 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	if !strings.ContainsAny(l.Slug, "*({[<") && !strings.Contains(l.Slug, "/:") {
 		return nil
 	}
+	if !l.Macros || strings.Contains(strings.ToUpper(l.Slug), "%2A") { // Both are meant as text.
+		return nil
+	}
 	foreign := strings.Trim(foreignSyntax.FindString(l.Slug), "/")
 	if strings.HasPrefix(foreign, "(") {
 		return placeholderError("slug", foreign)
 	}
 	isPath := strings.Contains(l.Slug, "/")
+	if _, path, isURL := entry.SplitWebURL(l.Slug); isURL {
+		isPath = strings.Count(path, "/") > 1 || strings.Contains(path, "-*")
+	}
 	if err := r.o.LocateLink(l, *explicit, r.text, line); err != nil {
 		return err
 	}
@@ -135,7 +149,7 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	switch {
 	case unknown != "" && (isUsed || unknown[0] == '$' || isPattern):
 		return placeholderError("target", unknown)
-	case isUsed && (!isClear || !l.Macros):
+	case isUsed && !isClear:
 		return placeholderError("slug", p.placeholders[0])
 	case isPattern && isClear && p.isPrefix():
 		if l.Slug, l.Target = cmp.Or(p.texts[0][1:], "/")+"*", target; isUsed {
