@@ -42,7 +42,7 @@ func placeholderName(s string) string { return strings.Trim(s, "{}[]<>():$.*+") 
 
 func hasName(s string) bool { return placeholderName(s) != "" }
 
-// isPrefix reports whether the only placeholder stands for all that follows a slash.
+// isPrefix reports whether the only placeholder is a final wildcard after a slash, as in docs/*.
 func (p slugPattern) isPrefix() bool {
 	if len(p.placeholders) != 1 || p.texts[1] != "" || !strings.HasSuffix(p.texts[0], "/") {
 		return false
