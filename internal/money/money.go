@@ -39,7 +39,7 @@ func ParseDecimal(s string) (Decimal, bool) {
 	if len(s) > maxDecimalLen || !ascii.IsDigits(strings.TrimPrefix(digits, "-")) {
 		return Decimal{}, false
 	}
-	if units, err := strconv.ParseInt(digits, 10, 64); err == nil { // several times as fast as big.Int
+	if units, err := strconv.ParseInt(digits, 10, 64); err == nil { // faster than parsing with big.Int
 		return decimal.New(units, int32(-len(fraction))), true
 	}
 	units, _ := new(big.Int).SetString(whole+fraction, 10)
