@@ -36,8 +36,25 @@ func TestPartnerDetails(t *testing.T) {
 	p.click("History")
 	p.waitText("the partner <b>Li</b>", "Payout details", "Replaced")
 
-	// Whoever pays must be able to tell namesakes apart.
+	// Whoever pays must be able to tell namesakes apart, also if someone else has just added one.
 	n.call("PUT", "/v1/partners/li", `{"display_name":"<b>Li</b>","coupons":["LI5"],"commission":{"percent":"5"}}`)
-	p.visit("partners")
 	p.visit("statements", "<b>Li</b> (li)", "<b>Li</b> (lina10)")
+}
+
+func TestDisplayNamesFollowAnImportWhosePageWasLeft(t *testing.T) {
+	n := startNode(t)
+	p := openPage(t)
+	p.signIn(n)
+	p.visit("partner-import", "Import partners")
+	p.fill("Or paste rows from a spreadsheet", "Name\tCoupon\nLeo Lang\tLEO10\n")
+	p.waitText("Import 1 partner")
+	p.run(`const send = fetch;
+		const released = new Promise((resolve) => { globalThis.releaseRequests = resolve; });
+		globalThis.fetch = (path, options) => (path === "/v1/partners" ? released.then(() => send(path, options)) : send(path, options))`)
+	p.click("Import 1 partner")
+	p.waitText("1 partner imported.")
+	p.run(`(await find.module("lib/router.js")).navigate("#/sales?partner=leo-lang")`)
+	p.waitText("leo-lang")
+	p.run(`releaseRequests()`)
+	p.waitText("Leo Lang")
 }

@@ -1,5 +1,6 @@
 import { get, linkKey, post } from "../../lib/api.js";
 import { linkName, plural, sentence } from "../../lib/format.js";
+import { refreshDisplayNames } from "../../lib/partner-names.js";
 import { html, useState } from "../../lib/preact.js";
 import { loadSession } from "../../lib/session.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
@@ -105,6 +106,7 @@ export async function undoChange(id, change) {
   if (!result) return undefined;
   if (reverted(result) === 0) return toast("Nothing was undone, because it has just been changed again.", { tone: "bad" });
   toast(skipped(result) > 0 ? sentence(`the change was undone, except for ${skipped(result)} that changed again later`) : "The change was undone.");
+  if (result.settings.length > 0) refreshDisplayNames();
   if (result.settings.length > 0) await loadSession(); // It has the public address.
   return true;
 }

@@ -1,6 +1,6 @@
 // This is the dialog that adds a partner or edits its details, links, coupons and commission.
 import { post, put } from "../../lib/api.js";
-import { partnerLabel } from "../../lib/partner-names.js";
+import { partnerLabel, refreshDisplayNames } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
 import { Dialog, openDialog } from "../../ui/dialog.js";
 import { CheckboxField, FieldError, Form, Section, SelectField, splitList, TextField, useForm } from "../../ui/form.js";
@@ -20,6 +20,8 @@ export async function savePartner({ name, settings, revision }, changes) {
   } catch (problem) {
     if (problem.status === 412) problem.message = "Someone else has changed this partner in the meantime. Reload the page and try again.";
     throw problem;
+  } finally {
+    refreshDisplayNames();
   }
 }
 

@@ -3,7 +3,7 @@ import { get, post } from "../../lib/api.js";
 import { saveCSV } from "../../lib/csv.js";
 import { plural } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
-import { loadPartners } from "../../lib/partner-names.js";
+import { refreshDisplayNames } from "../../lib/partner-names.js";
 import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { useSettled } from "../../lib/typing.js";
@@ -97,7 +97,10 @@ function Mapping({ file, onDone }) {
   const choose = (columns) => setChosen({ header: result.data.problem && !chosen ? [] : header, columns });
   const columns = chosen?.header.length ? chosen.columns : { ...found, ...chosen?.columns };
   const field = (name) => ({ value: typed[name], onChange: (value) => setTyped((old) => ({ ...old, [name]: value })) });
-  const run = async () => onDone(await post("/v1/import/partners", file, { query }));
+  const run = async () => {
+    onDone(await post("/v1/import/partners", file, { query }));
+    refreshDisplayNames();
+  };
   return html`
     <${Loaded} result=${result}>${(data) => html`
       <${Card} title="Columns">
@@ -118,7 +121,6 @@ function Mapping({ file, onDone }) {
 
 function Done({ result, user }) {
   const settings = useLoad((signal) => get("/v1/settings", {}, { signal }));
-  useLoad(loadPartners); // Other pages need the new display names.
   const address = partnerPageAddress(settings.data);
   const rows = result.partners.filter((row) => !row.unchanged).map((row) => ({ ...row, link: row.slug && (shortURL(row, user) || `/${row.slug}`) }));
   return html`
