@@ -48,6 +48,7 @@ func TestDetectByNameAndContent(t *testing.T) {
 		{"links.csv", `{"slug":"a","target":"https://e.com/"}`, linkfile.NDJSON},
 		{"links.csv", "http://g.co/a,https://e.com/1\nhttp://g.co/b,https://e.com/2\n", linkfile.CSV},
 		{"links.csv", "http://g.co/a,https://e.com/1\ng.co/b,https://e.com/2\n", linkfile.CloudflareBulk},
+		{"links.csv", "tents.html,https://e.com/tents\n", linkfile.CSV},
 		{".htaccess", "Options -Indexes\n", linkfile.Htaccess},
 		{"", "ErrorDocument 404 https://e.com/\n", linkfile.Htaccess},
 		{"", "[build]\n[[redirects]]\nfrom = \"/a\"\n", linkfile.NetlifyTOML},

@@ -99,6 +99,7 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 	const both = "a https://e.com/one 302 | b https://f.com/two 302"
 	byPosition := linkfile.Options{Columns: map[string]string{"slug": "#2", "target": "#1"}}
 	keep := linkfile.Options{Absent: "keep"}
+	site := linkfile.Options{Absent: "keep", Scheme: "https", Defaults: entry.Defaults{Domain: "e.com"}}
 	workbook := sheettest.Workbook{Rows: [][]sheettest.Cell{
 		sheettest.Texts("Our links"), {{Number: "1"}, {Text: "a"}, {Text: "Shop", Hyperlink: "https://e.com/one"}}, {{Number: "2"}, {Text: "b"}, {Text: "https://f.com/two"}},
 	}}
@@ -172,6 +173,22 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"wildcards", "slug,target\n/a/*,https://e.com/$1\nb/*,https://e.com/*\nc,https://e.com/$1\n", keep,
 			"a/* https://e.com/{+path} 302 | b/* https://e.com/{+path} 302 | c https://e.com/$1 302"},
 		{"a regular expression", "slug,target\n/a/(.*),https://e.com/$1\n", keep, "a/* https://e.com/{+path} 302"},
+		{"comparisons", "source,matching,destination\na,exact,/1\nb,start,/2\nc/,prefix,/3\nd.,contains,/4\n/e/,end,/5\nf,fuzzy,/6\n", site,
+			`a https://e.com/1 302 | (?i)^/b https://e.com/2 302 | c/* https://e.com/3 302 | (?i)d\. https://e.com/4 302 | (?i)/e/?$ https://e.com/5 302 | line 7: match: "fuzzy"…`},
+		{"a prefix has no groups", "slug,target,match_type\n/a/,/$1,prefix\n", site, "line 2: target: $1 is…"},
+		{"expressions beside paths", "Origin,Target,Type,Format\n/a,/1,301,plain\n/b/([0-9]+),/2/$1,307,regex\n^c,/3,301,regex\n", site,
+			`a https://e.com/1 301 | /b/([0-9]+) https://e.com/2/{+1} 307 | line 4: slug: the expression "^c" must describe only the path…`},
+		{"an anchored expression", "old,new\n/a,/1\n/b,/1\n^/c/(x|y)$,/$1\n", site, "a https://e.com/1 302 | b https://e.com/1 302 | ^/c/(x|y)$ https://e.com/{+1} 302"},
+		{"permanent or not", "source,destination,permanent\n/a,/1,true\n/b,/2,no\n", site, "a https://e.com/1 301 | b https://e.com/2 302"},
+		{"permanent beside a status", "source,destination,status,permanent\n/a,/1,308,true\n", site, "a https://e.com/1 308"},
+		{"paths without slashes", "request_path,target_path\na.html,one.html\nb,x/two\nc,f.com/3\nd,x/4\n", site,
+			"a.html https://e.com/one.html 302 | b https://e.com/x/two 302 | c https://f.com/3 302 | d https://e.com/x/4 302"},
+		{"targets that may be no paths from the root", "slug,target\n/x/a,one.html\nb,N/A\nc,https//f.com\n", site, "x/a one.html 302 | b N/A 302 | c https//f.com 302"},
+		{"remarks instead of targets", "old,new,status\n/a,-,410\n/b,n/a,keep\n/c,/1,301\n", site, "a  302 | c https://e.com/1 301"},
+		{"current and proposed", "Proposed URL,Current URL\nhttps://e.com/one,/a\nhttps://f.com/two,/b\n", keep, both},
+		{"old and current", "Current URL,Old Wix URL\nhttps://e.com/one,/a\nhttps://f.com/two,/b\n", keep, both},
+		{"a priority beside known names", "source,target,priority\n/a,/1,high\n", site, "a https://e.com/1 302"},
+		{"an ambiguous creation time", "slug,target,created,expires\na,/1,03/04/2026,\nb,/1,,03/04/2026\n", site, "a https://e.com/1 302 | line 3: expires_at:…"},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)
@@ -187,13 +204,19 @@ https://www.e.com/a,https://f.com/1
 https://e.com/a,https://f.com/2
 https://blog.e.com/a,/3
 https://bit.ly/a,https://f.com/4
+e.com/b,/5
+blog.e.com/b,/6
+go.dev/b,https://f.com/7
 `, `
 2 www.e.com a -> https://f.com/1
 3 e.com a -> https://f.com/2
 4 refused: slug: "https://blog.e.com/a" has another domain than www.e.com…
 5 refused: slug: "https://bit.ly/a" has another domain than www.e.com; for a link on bit.ly, leave out the domain…
+6 e.com b -> https://e.com/5
+7 refused: slug: "blog.e.com/b" has another domain than www.e.com…
+8 www.e.com go.dev/b -> https://f.com/7
 2 note: slugs were cleaned up…
-3 note: addresses on other hosts of the site became links on those hosts, not on www.e.com
+3 note: addresses on other hosts of the site became links on those hosts, not on www.e.com…
 `, linkfile.Options{Scheme: "https", Absent: "keep", Defaults: entry.Defaults{Domain: "www.e.com"}}}.run(t, linkfile.CSV)
 }
 

@@ -3,6 +3,7 @@ package entry
 import (
 	"fmt"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
@@ -27,7 +28,7 @@ func CleanSlug(l *link.Link, hasDomain bool) error {
 			l.Domain, slug = host, path
 		case strings.EqualFold(host, l.Domain):
 			slug = path
-		case strings.Contains(slug, "://"):
+		case strings.Contains(slug, "://") || isSameSite(host, l.Domain):
 			const format = "%q has another domain than %s; for a link on %s, leave out the domain, or else write only the path"
 			return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(format, Clip(slug), l.Domain, Clip(host))}
 		}
@@ -57,23 +58,33 @@ func CleanSlug(l *link.Link, hasDomain bool) error {
 }
 
 // useRelatedHost changes the domain of l if its slug is a URL on another host of the same site, such
-// as www.example.com for example.com, and reports whether it did. It does nothing if the target is a
-// path, which could belong to either host.
+// as blog.example.com for example.com, and reports whether it did. A target that is a path could belong
+// to either host, so the hosts may then differ only by "www.".
 func useRelatedHost(l *link.Link) bool {
-	if l.Match == link.Regex || !strings.Contains(l.Slug, "://") || strings.HasPrefix(l.Target, "/") {
+	if l.Match == link.Regex || IsPlainSlug(l.Slug) {
 		return false
 	}
 	host, _, ok := splitURL(Trim(l.Slug))
-	if !ok || strings.EqualFold(host, l.Domain) {
+	if !ok || strings.EqualFold(host, l.Domain) || !isSameSite(host, l.Domain) {
 		return false
 	}
-	site, err := publicsuffix.EffectiveTLDPlusOne(strings.ToLower(host))
-	if err != nil || !strings.HasSuffix("."+l.Domain, "."+site) {
+	if strings.HasPrefix(l.Target, "/") && strings.TrimPrefix(strings.ToLower(host), "www.") != strings.TrimPrefix(l.Domain, "www.") {
 		return false
 	}
 	l.Domain = host
 	return true
 }
+
+// isSameSite reports whether host and domain belong to one registered domain.
+func isSameSite(host, domain string) bool {
+	site, err := publicsuffix.EffectiveTLDPlusOne(strings.ToLower(host))
+	return err == nil && strings.HasSuffix("."+domain, "."+site)
+}
+
+var pageName = regexp.MustCompile(`(?i)^[^/:]+\.(?:aspx?|cfm|cgi|s?html?|jsp|pdf|php)(?:$|[/?#])`)
+
+// IsPageName reports whether s starts with the name of a file such as index.php, which resembles a host.
+func IsPageName(s string) bool { return pageName.MatchString(s) }
 
 // IsPlainSlug reports whether slug has none of the characters that [CleanSlug] acts on. It is a
 // fast check that may return false for a slug that is already clean.

@@ -238,7 +238,7 @@ func IsCloudflareBulk(h *entry.Head) bool {
 		if len(row) == 2 && strings.HasPrefix(row[0], "http://") {
 			continue
 		}
-		return isBulkHeader(row) || len(row) > 1 && len(row) < 8 && bulkSource.MatchString(row[0]) && bulkTarget.MatchString(row[1])
+		return isBulkHeader(row) || len(row) > 1 && len(row) < 8 && bulkSource.MatchString(row[0]) && !entry.IsPageName(row[0]) && bulkTarget.MatchString(row[1])
 	}
 	return false
 }

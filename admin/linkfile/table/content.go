@@ -7,7 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"turnout/admin/linkfile/entry"
 	"turnout/internal/sheet"
+	"turnout/raftstore/link"
 )
 
 // A sample holds the first non-empty values of a column. A cell with a hyperlink has its address.
@@ -19,7 +21,7 @@ func sampleColumns(rows []*sheet.Record, n int) []sample {
 	for _, row := range rows {
 		for i := range min(row.Len(), n) {
 			cell := row.Cell(i)
-			if text, _ := cell.Address(); text != "" { // an error is reported with the row
+			if text, _ := cell.Address(); text != "" && !sheet.IsNullWord(text) { // an error is reported with the row
 				samples[i] = append(samples[i], text)
 			}
 		}
@@ -44,6 +46,17 @@ var (
 	targetName     = regexp.MustCompile(`(?i)target|destination`)
 	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
+
+var relativePath = regexp.MustCompile(`^\w[\w%-]*[./][\w./%-]*(?:[?#]\S*)?$`)
+
+// isRelativePath reports whether text is a path without its leading slash, such as shop/tents or tents.html.
+func isRelativePath(text string) bool {
+	first, _, _ := strings.Cut(text, "/")
+	if strings.Contains(first, ":") || strings.HasPrefix(first, "http") || !relativePath.MatchString(text) || sheet.IsNullWord(text) {
+		return false
+	}
+	return !strings.Contains(first, ".") || entry.IsPageName(first)
+}
 
 // hasSlugs reports whether most values are distinct words or paths.
 func (s sample) hasSlugs() bool {
@@ -118,7 +131,8 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			rank, known := names[sheet.Fold(name)]
 			c := h.columns[i]
 			isFree := c == nil || (c.name == "note" || c.name == "status") && mapping[c.name] == ""
-			fits := samples[i].hasAddresses() || field == "slug" && samples[i].hasSlugs()
+			fits := samples[i].hasAddresses() || samples[i].most(isRelativePath) && strings.HasSuffix(sheet.Fold(name), "path") ||
+				field == "slug" && samples[i].hasSlugs()
 			if known && isFree && fits && !h.skips(name) && (best < 0 || rank < names[sheet.Fold(h.names[best])]) {
 				best = i
 			}
@@ -155,6 +169,9 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 	// Names such as "Old Wix URL" are too many to list, so one of their words has to do.
 	if !hadSlug && mapping["slug"] == "" {
 		h.useOnly("slug", h.findAddresses(samples, oldWords, newWords))
+		if i := h.indexOf("target"); i >= 0 && newWords.Mentioned(h.names[i]) || len(h.findAddresses(samples, newWords, oldWords)) == 1 {
+			h.useOnly("slug", h.findAddresses(samples, currentWords, newWords))
+		}
 	}
 	if h.has("slug") && mapping["target"] == "" && (!hadSlug || oldWords.Mentioned(h.names[h.indexOf("slug")])) {
 		h.useOnly("target", h.findAddresses(samples, newWords, oldWords))
@@ -204,14 +221,36 @@ func (h *header) addVagueStatus(samples []sample) {
 	h.useOnly("status", found)
 }
 
-// mayHaveOtherStatus reports whether an unused column has a name that addVagueStatus considers.
-func (h *header) mayHaveOtherStatus() bool {
+var permanentNames = sheet.NewWords("permanent, is permanent")
+
+// permanentColumn stands for a column that says whether a redirect is permanent.
+var permanentColumn = &column{name: "status", set: func(l *link.Link, s string) error {
+	permanent, err := sheet.ParseBool(s)
+	if l.Status = 302; permanent {
+		l.Status = 301
+	}
+	return err
+}}
+
+// addPermanent takes the status from a column with one of permanentNames, unless another column has it.
+func (h *header) addPermanent(samples []sample) {
 	for i, name := range h.names {
-		if h.columns[i] == nil && isVagueStatusName(name) {
+		isFree := h.columns[i] == nil && !h.has("status") && !h.skips(name)
+		if permanentNames.Has(sheet.Fold(name)) && (isFree || h.indexOf("status") == i) && !samples[i].hasStatuses() {
+			h.columns[i] = permanentColumn
+		}
+	}
+}
+
+// hasVagueName reports whether the meaning of a column depends on its values or on the other columns.
+func (h *header) hasVagueName() bool {
+	for i, name := range h.names {
+		word := sheet.Fold(name)
+		if h.columns[i] == nil && (isVagueStatusName(name) || comparisonNames.Has(word)) || permanentNames.Has(word) {
 			return true
 		}
 	}
-	return false
+	return h.has("priority") && !h.has("match")
 }
 
 func isVagueStatusName(name string) bool {

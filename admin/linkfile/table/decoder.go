@@ -1,8 +1,6 @@
 package table
 
 import (
-	"cmp"
-	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -14,9 +12,6 @@ import (
 	"turnout/raftstore/link"
 )
 
-// zeroDate is what MySQL stores for a missing date.
-const zeroDate = "0000-00-00"
-
 // A tableDecoder reads one link from each row after the header row.
 type tableDecoder struct {
 	*sheet.Table
@@ -27,7 +22,7 @@ type tableDecoder struct {
 	columns    []*column
 	target     int // index of the target in columns, or -1
 	keepStored entry.KeepFunc
-	samples    []sample       // set if the names of the columns aren't enough to find the slug, the target and the status
+	samples    []sample       // set if the names of the columns aren't enough to find their fields
 	unnamed    bool           // the table has no header row
 	hasMatch   bool           // the table has a column for the kind of match, as Turnout's exports do
 	query      link.QueryMode // for rows that don't specify one
@@ -69,7 +64,7 @@ func (r *tableDecoder) readHeader() error {
 	}
 	r.unnamed = r.Unnamed
 	h, _, _ := r.matchColumns(r.Names) // setColumns reports the error
-	if r.Unnamed || !h.has("slug") || !h.has("target") || h.mayHaveOtherStatus() {
+	if r.Unnamed || !h.has("slug") || !h.has("target") || h.hasVagueName() {
 		r.samples = sampleColumns(r.Preview(), len(r.Names))
 	}
 	if err = r.setColumns(r.Names, r.Line); err == nil {
@@ -123,12 +118,14 @@ func (r *tableDecoder) matchColumns(names []string) (h *header, unknown []string
 		if r.o.Columns["status"] == "" {
 			h.addVagueStatus(r.samples)
 		}
+		h.addPermanent(r.samples)
+		h.addComparison(r.samples)
 	}
 	if !h.has("slug") || !h.has("target") && (!r.keepsMissing() || r.unnamed && len(r.o.Columns) == 0) {
 		return h, nil, r.missingColumns(h)
 	}
 	// Only regex links have a priority, so without a column for the match, it is another system's.
-	if i := h.indexOf("priority"); i >= 0 && r.samples != nil && !h.has("match") && r.o.Columns["priority"] == "" {
+	if i := h.indexOf("priority"); i >= 0 && r.samples != nil && !h.hasOwnMatch() && r.o.Columns["priority"] == "" {
 		h.columns[i], h.skipped = nil, append(h.skipped, "priority")
 	}
 	unknown, err = h.unknown()
@@ -165,7 +162,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 		r.query = link.QueryOverride
 		r.text.Note(line, "", "new links pass on the visitor's parameters, as Shlink does by default; to change that, add a column query with drop")
 	}
-	r.columns, r.hasMatch = h.columns, h.has("match")
+	r.columns, r.hasMatch = h.columns, h.hasOwnMatch()
 	r.target = h.indexOf("target")
 	r.findMissing(line)
 	return nil
@@ -243,173 +240,4 @@ func (r *tableDecoder) isTotal(c *sheet.Record) bool {
 		}
 	}
 	return sheet.IsTotalLabel(c.Field(max(label, 0)))
-}
-
-func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.Item {
-	if err := c.Check(); err != nil {
-		return entry.Item{Err: err}
-	}
-	l := link.New()
-	l.Query = r.query
-	l.Status = cmp.Or(r.o.Status, l.Status) // for a status such as "live"
-	var explicit entry.Explicit
-	var rowErr, statusErr error
-	stays := false
-	var cell sheet.Cell
-	for i, col := range r.columns[:min(len(r.columns), c.Len())] {
-		if col == nil || c.IsEmpty(i) {
-			continue
-		}
-		c.LoadCell(&cell, i, col.guarded())
-		if cell.Text == "" || !col.text && (sheet.IsNullWord(cell.Text) || strings.HasPrefix(cell.Text, zeroDate)) {
-			continue
-		}
-		switch col.name {
-		case "domain":
-			explicit.Domain = true
-		case "status":
-			if isForwardingPage(cell.Text) {
-				r.text.Note(line, "", "links that were cloaked or forwarded by a page, such as with the type %q, became ordinary redirects", strings.ToLower(cell.Text))
-				continue
-			}
-			explicit.Status, stays = true, stays || saysPageStays(cell.Text)
-		case "slug":
-			explicit.LiteralSlug = cell.Literal
-		case "starts_at", "expires_at":
-			if !sheet.HasZone(cell.Text) {
-				r.text.Note(line, "", "times without a time zone are in UTC, and a link that expires on a day works until the end of it")
-			}
-		}
-		text, err := r.cellText(col, &cell, c.Separator, line)
-		if err == nil {
-			err = col.set(l, text)
-		}
-		switch {
-		case err == nil:
-		case errors.Is(err, cell.Err): // it already names the cell
-			rowErr = errors.Join(rowErr, err)
-		case r.isOtherStatus(i, text):
-			m := advice.Newf("%v", err).InText("; to import all rows whatever their status, set skip_column=status")
-			statusErr = advice.InField(col.name, m.Offer(advice.Set("skip_column", r.Names[i])))
-		case col.name == "status":
-			statusErr = col.fieldError(err)
-		default:
-			rowErr = errors.Join(rowErr, col.fieldError(err))
-		}
-	}
-	if err := c.CheckWidth(len(r.columns)); err != nil && !r.extendNote(l, c) {
-		rowErr, statusErr = err, nil
-	}
-	if rowErr == nil && !explicit.Domain && r.isNotMoved(l, stays) {
-		rowErr = errNotMoved
-	} else if statusErr != nil {
-		rowErr = errors.Join(statusErr, rowErr)
-	}
-	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
-	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
-		rowErr = r.convertPattern(&it, &explicit, line)
-	}
-	if rowErr == nil {
-		rowErr = r.o.Complete(&it, explicit, r.text, line)
-	}
-	if rowErr != nil {
-		return entry.Item{Slug: l.Slug, Err: rowErr}
-	}
-	if it.Pattern == "" {
-		noteMacros(l, r.text, line)
-	}
-	return it
-}
-
-// extendNote handles a row with too many cells. If the last column is a note that follows a valid status, the
-// other cells are in their places, so it adds the rest of the row to the note. It reports whether it did.
-func (r *tableDecoder) extendNote(l *link.Link, c *sheet.Record) bool {
-	n := len(r.columns)
-	is := func(i int, field string) bool { return i >= 0 && r.columns[i] != nil && r.columns[i].name == field }
-	if !is(n-1, "note") || !is(n-2, "status") || !redirectStatus.MatchString(c.Field(n-2)) {
-		return false
-	}
-	rest := c.Strings()[n:]
-	// Another status suggests two rows that have lost the line break between them.
-	if slices.ContainsFunc(rest, redirectStatus.MatchString) {
-		return false
-	}
-	l.Note = strings.Join(append([]string{l.Note}, rest...), string(c.Separator)+" ")
-	return true
-}
-
-// errNotMoved marks a row that is skipped because it needs no link.
-var errNotMoved = errors.New("the old and the new address are the same")
-
-// isNotMoved reports whether l, as written in its row, has one address as its slug and its only target.
-// The plan for a site's move lists the pages that stay in this way, or without a target and with a status
-// such as "keep", for which stays is set. In a strict import, such a row is left to be rejected.
-func (r *tableDecoder) isNotMoved(l *link.Link, stays bool) bool {
-	if r.Table == nil || r.hasMatch || r.o.Strict || r.o.Prefix != "" || !l.Enabled || l.Status == 410 || len(l.Rules)+len(l.Split) > 0 {
-		return false
-	}
-	if stays && l.Target == "" && r.target >= 0 {
-		return true
-	}
-	if strings.HasPrefix(l.Slug, "/") {
-		host, path, isURL := entry.SplitWebURL(l.Target)
-		return l.Target == l.Slug || isURL && host == r.o.Domain && path == l.Slug
-	}
-	if l.Target == "" || !strings.HasSuffix(l.Slug, l.Target) {
-		return false
-	}
-	host, path, isURL := entry.SplitWebURL(l.Slug)
-	return isURL && (l.Target == l.Slug || host == r.o.Domain && path == l.Target)
-}
-
-// isOtherStatus reports whether text, an invalid value of column i, may be the status of something
-// other than a redirect, such as "proposed" in the plan for a site's move.
-func (r *tableDecoder) isOtherStatus(i int, text string) bool {
-	return r.Table != nil && r.columns[i].name == "status" && sheet.NormalizeName(r.Names[i]) == "status" && !strings.ContainsAny(text, "0123456789")
-}
-
-// cellText returns the text that col takes from a non-empty cell.
-func (r *tableDecoder) cellText(col *column, cell *sheet.Cell, separator byte, line int) (string, error) {
-	switch col.name {
-	case "slug":
-		return cell.Identifier()
-	case "target", "expired_target", "over_target", "fallback":
-		if cell.HasHyperlink() {
-			address, err := cell.Address()
-			if err == nil && address != cell.Text {
-				const rest = " were taken from the hyperlinks of their cells, not from the text that the cells show"
-				r.text.Advise(line, "", advice.Newf("targets"+rest).WithSummary("destinations"+rest))
-			}
-			return address, err
-		}
-	case "note", "tags":
-		// In a CSV file, text that looks like an error value may be meant as it is.
-		if separator != 0 {
-			return cell.Text, nil
-		}
-	}
-	switch {
-	case cell.Err != nil:
-		return "", cell.Err
-	case col.integer:
-		return sheet.NormalizeInt(cell.Text, separator)
-	case !col.text || cell.Type == sheet.TextCell:
-		return cell.Text, nil
-	case cell.Type == sheet.TimeCell && col.name != "note":
-		return cell.Identifier() // fails, and explains why
-	}
-	return cell.Displayed(), nil
-}
-
-// noteMacros adds a notice for each macro in the target of l. Files from other systems may use
-// braces to mean something else.
-func noteMacros(l *link.Link, t *entry.Text, line int) {
-	if !l.Macros || !strings.Contains(l.Target, "{") {
-		return
-	}
-	for _, p := range entry.SplitTarget(l) {
-		if p.Macro {
-			t.Note(line, l.Slug, "the macro {%s} will be filled for each visitor; to keep it as text, set macros to false", entry.Clip(p.Text))
-		}
-	}
 }

@@ -46,8 +46,10 @@ var lastResortNames = map[string]sheet.Words{
 var (
 	oldWords = sheet.NewWords(`old, legacy, previous, former, source, from, alte, alter, quelle, von, ancien, ancienne, origine, origen, origem,
 		antigua, antiguo, antiga, antigo, vieja, vecchio, vecchia, oud, oude, gammal, gammel, stary, eski, старый`)
-	newWords = sheet.NewWords(`new, target, destination, to, neu, neue, neuer, ziel, nach, nouveau, nouvelle, cible, destino, nueva, nuevo,
+	newWords = sheet.NewWords(`new, target, destination, to, proposed, suggested, recommended, neu, neue, neuer, ziel, nach, nouveau, nouvelle, cible, destino, nueva, nuevo,
 		nova, novo, nuovo, nuova, destinazione, nieuw, nieuwe, ny, nowy, yeni, новый`)
+	// currentWords name the old address only if another column has the new one.
+	currentWords = sheet.NewWords("current, existing, original, broken, live")
 )
 
 // vagueStatusNames lists the names of columns that hold the status only if their values are statuses.
@@ -164,6 +166,11 @@ func (h *header) skips(name string) bool {
 
 // has reports whether the header has a column for the named field.
 func (h *header) has(name string) bool { return h.indexOf(name) >= 0 }
+
+// hasOwnMatch reports whether the header has a column for the match in Turnout's terms.
+func (h *header) hasOwnMatch() bool {
+	return h.has("match") && !slices.Contains(h.columns, comparisonColumn)
+}
 
 // indexOf returns the index of the first column for the named field, or -1.
 func (h *header) indexOf(name string) int {
