@@ -3,6 +3,7 @@ package admin
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	_ "embed"
@@ -98,9 +99,35 @@ func (s *Server) serveConsoleFile(w *response, r *request, name string, versione
 	if versioned {
 		h.Set("Cache-Control", "max-age=31536000, immutable")
 	}
+	if ext := path.Ext(name); ext == ".js" || ext == ".css" {
+		h.Add("Vary", "Accept-Encoding")
+		if acceptsGzip.MatchString(r.Header.Get("Accept-Encoding")) {
+			h.Set("Content-Encoding", "gzip")
+			b = compressConsoleFile(name, b)
+		}
+	}
 	h.Set("ETag", fmt.Sprintf(`"%x"`, sha256.Sum256(b)))
 	http.ServeContent(w, r.Request, name, time.Time{}, bytes.NewReader(b))
 	return nil
+}
+
+// acceptsGzip matches an Accept-Encoding header that lists gzip without a weight, as browsers do.
+var acceptsGzip = regexp.MustCompile(`(?:^|,) *gzip *(?:,|$)`)
+
+// compressedFiles caches the results of compressConsoleFile by name.
+var compressedFiles sync.Map
+
+// compressConsoleFile returns the content of the named file, compressed with gzip.
+func compressConsoleFile(name string, content []byte) []byte {
+	if b, ok := compressedFiles.Load(name); ok {
+		return b.([]byte)
+	}
+	var b bytes.Buffer
+	w := gzip.NewWriter(&b)
+	w.Write(content) // Writes to a buffer don't fail.
+	w.Close()
+	compressedFiles.Store(name, b.Bytes())
+	return b.Bytes()
 }
 
 func errNotOnPartnerPage() error {

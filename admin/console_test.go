@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -33,6 +35,26 @@ func TestOnlyTheCurrentVersionOfTheConsoleIsCached(t *testing.T) {
 		if res := a.do(call{method: "GET", path: path, token: "-"}); res.status != 200 || res.header.Get("Cache-Control") != want {
 			t.Errorf("GET %s: status %d and Cache-Control %q, want 200 and %q", path, res.status, res.header.Get("Cache-Control"), want)
 		}
+	}
+}
+
+func TestConsoleScriptsAreCompressed(t *testing.T) {
+	a := newTestServer(t)
+	script := call{method: "GET", path: "/console/app.js", token: "-", header: map[string]string{"Accept-Encoding": "br, gzip;q=0"}}
+	plain := a.do(script)
+	script.header["Accept-Encoding"] = "gzip, deflate, br"
+	compressed := a.do(script)
+	for name, want := range map[string]string{"Content-Encoding": "gzip", "Vary": "Accept-Encoding", "Content-Type": plain.header.Get("Content-Type")} {
+		if got := compressed.header.Get(name); got != want {
+			t.Errorf("%s is %q, want %q", name, got, want)
+		}
+	}
+	r, err := gzip.NewReader(strings.NewReader(compressed.body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(r); err != nil || string(got) != plain.body {
+		t.Errorf("the script decompresses to %q with the error %v, want %q", got, err, plain.body)
 	}
 }
 
