@@ -68,11 +68,16 @@ func useRelatedHost(l *link.Link) bool {
 	if !ok || strings.EqualFold(host, l.Domain) || !isSameSite(host, l.Domain) {
 		return false
 	}
-	if strings.HasPrefix(l.Target, "/") && strings.TrimPrefix(strings.ToLower(host), "www.") != strings.TrimPrefix(l.Domain, "www.") {
+	if strings.HasPrefix(l.Target, "/") && !EqualButWWW(strings.ToLower(host), l.Domain) {
 		return false
 	}
 	l.Domain = host
 	return true
+}
+
+// EqualButWWW reports whether two hosts are equal apart from a leading "www.".
+func EqualButWWW(a, b string) bool {
+	return strings.TrimPrefix(a, "www.") == strings.TrimPrefix(b, "www.")
 }
 
 // isSameSite reports whether host and domain belong to one registered domain.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/linkfile/apache"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/pcre"
 	"turnout/internal/sheet"
@@ -26,35 +25,50 @@ const (
 
 // comparisonWords lists the words for each comparison.
 var comparisonWords = []sheet.Words{
-	asWritten: sheet.NewWords("exact, exact match, equals, plain, literal, static, wildcard, glob, pattern"),
+	asWritten: sheet.NewWords("exact, exact match, equals, plain, literal, wildcard, glob, pattern"),
 	byStart:   sheet.NewWords("prefix, start, starts with, begins with"),
 	byPart:    sheet.NewWords("contains"),
 	byEnd:     sheet.NewWords("suffix, end, ends with"),
-	byRegex:   sheet.NewWords("regex, regexp, regular expression"),
+	byRegex:   sheet.NewWords("regex, regexp, regex match, regular expression"),
 }
 
 // comparisonNames lists the names of columns that hold comparisons if their values are comparisonWords.
 var comparisonNames = sheet.NewWords("matching, match type, comparison, format, type, kind, rule type")
 
-// comparisonColumn stands for such a column in a header. The decoder reads its cells itself.
+// regexFlagNames lists the names of columns that say whether a row has a regular expression.
+var regexFlagNames = sheet.NewWords("regex, regexp, is regex, is regexp, enable regex")
+
+// comparisonColumn stands for either kind of column in a header. The decoder reads its cells itself.
 var comparisonColumn = &column{name: "match"}
 
-func parseComparison(text string) (comparison, error) {
-	word := sheet.Fold(text)
-	if i := slices.IndexFunc(comparisonWords, func(w sheet.Words) bool { return w.Has(word) }); i >= 0 {
-		return comparison(i), nil
+// parseComparison returns the comparison in a cell of the named column, and reports whether it is known.
+func parseComparison(name, text string) (comparison, bool) {
+	if regexFlagNames.Has(sheet.Fold(name)) {
+		isRegex, ok := parseFlag(text)
+		if isRegex {
+			return byRegex, true
+		}
+		return asWritten, ok
 	}
-	return asWritten, fmt.Errorf("%q is unknown; write exact, prefix, contains, suffix or regex", entry.Clip(text))
+	word := sheet.Fold(text)
+	i := slices.IndexFunc(comparisonWords, func(w sheet.Words) bool { return w.Has(word) })
+	return comparison(max(i, 0)), i >= 0
 }
 
-// addComparison finds the column of comparisons in a table that has no column for the match.
+func isComparisonName(name string) bool {
+	return comparisonNames.Has(sheet.Fold(name)) || regexFlagNames.Has(sheet.Fold(name))
+}
+
+// addComparison finds the column of comparisons. The column for the match is one if it has other words than Turnout's.
 func (h *header) addComparison(samples []sample) {
-	isComparison := func(text string) bool {
-		_, err := parseComparison(text)
-		return err == nil
-	}
-	for _, i := range h.findUnused(samples, func(s sample) bool { return s.most(isComparison) }) {
-		if !h.has("match") && comparisonNames.Has(sheet.Fold(h.names[i])) {
+	for i, name := range h.names {
+		isKnown := func(text string) bool {
+			_, ok := parseComparison(name, text)
+			return ok
+		}
+		isForeign := func(text string) bool { return isKnown(text) && columnNamed("match").set(link.New(), text) != nil }
+		isFree := h.columns[i] == nil && !h.has("match") && !h.skips(name)
+		if isFree && isComparisonName(name) && samples[i].most(isKnown) || h.indexOf("match") == i && slices.ContainsFunc(samples[i], isForeign) {
 			h.columns[i] = comparisonColumn
 		}
 	}
@@ -67,12 +81,12 @@ func (r *tableDecoder) convertSlug(it *entry.Item, how comparison, explicit *ent
 	switch {
 	case l.Slug == "":
 		return nil
-	case how == byRegex || strings.HasPrefix(l.Slug, "^/"):
+	case how == byRegex || isAnchored(l.Slug):
 		return r.convertRegex(it, line)
 	case how == asWritten || strings.Contains(l.Slug, "*"):
 		return r.convertPattern(it, explicit, line)
 	}
-	startsSegment := strings.HasPrefix(l.Slug, "/")
+	startsSegment := sheet.IsAddress(l.Slug)
 	if err := r.o.LocateLink(l, *explicit, r.text, line); err != nil {
 		return err
 	}
@@ -101,26 +115,58 @@ func (r *tableDecoder) convertSlug(it *entry.Item, how comparison, explicit *ent
 	return nil
 }
 
-// convertRegex handles a slug that is a PCRE expression, to whose groups the target refers as $1 to $9.
+// isAnchored reports whether slug is a regular expression for the start of a path, and not text such as ^_^.
+func isAnchored(slug string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(slug, "(?i)"), "^") && strings.ContainsAny(slug, "/$")
+}
+
+var (
+	// omittedSlash matches the start of an expression from a system that leaves out the first slash of a path.
+	omittedSlash = regexp.MustCompile(`^((?:\(\?i\))?\^)([\w-]+(?:[/$(]|\\/|$))`)
+	// groupReference matches what other systems write in a target for a group of an expression.
+	groupReference = regexp.MustCompile(`[$\\]\d|\$\{\d\}|\{R:\d\}`)
+)
+
+// convertRegex handles a slug that is a PCRE expression.
 func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	l := it.Link
-	x, err := pcre.Parse(l.Slug, false)
+	x, err := pcre.Parse(omittedSlash.ReplaceAllString(l.Slug, "$1/$2"), false)
 	if err == nil {
 		err = x.CheckRawPath()
 	}
 	if err != nil {
 		return &link.FieldError{Field: "slug", Problem: err.Error()}
 	}
-	// Some systems leave out the first slash, and others include the host or the query.
-	if !strings.HasPrefix(strings.TrimPrefix(l.Slug, "^"), "/") || strings.Contains(l.Slug, `\?`) {
+	// Some systems include the host or the query.
+	start := strings.TrimLeft(strings.TrimPrefix(x.Expr, "(?i)"), `^\`)
+	if !strings.HasPrefix(start, "/") || strings.Contains(x.Expr, `\?`) || strings.Contains(x.Expr, "://") {
 		const format = "the expression %q must describe only the path, from its first slash, as in ^/blog/(.*)"
 		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(format, entry.Clip(l.Slug))}
 	}
-	if l.Target, err = apache.TranslateTarget(l.Target, &x); err != nil {
-		return &link.FieldError{Field: "target", Problem: err.Error()}
+	l.Match, l.Slug = link.Regex, x.Expr
+	convertGroupReferences(l)
+	if ref := groupReference.FindString(l.Target); ref != "" {
+		return &link.FieldError{Field: "target", Problem: fmt.Sprintf("%s can't be filled; it needs macros, and a group of the expression, which has %d", ref, len(x.Groups))}
 	}
 	r.text.Note(line, l.Slug, "regular expressions became regex links")
-	l.Match, l.Macros = link.Regex, true
 	it.Pattern = entry.ExamplePath(l)
+	if longer, _ := regexp.MatchString(x.Expr, it.Pattern+"x"); longer { // The expression has been parsed.
+		it.Pattern += "x" // An exact link for /blog/ doesn't hide ^/blog/(.*).
+	}
 	return nil
+}
+
+// convertGroupReferences replaces references such as $1 in the target of the regex link l with macros, as
+// far as its expression has those groups.
+func convertGroupReferences(l *link.Link) {
+	re, err := link.CompileRegex(l.Slug)
+	if err != nil || !l.Macros { // Validation reports the error.
+		return
+	}
+	l.Target = groupReference.ReplaceAllStringFunc(l.Target, func(ref string) string {
+		if n := int(strings.Trim(ref, `$\{}R:`)[0] - '0'); n > 0 && n <= re.NumSubexp() {
+			return fmt.Sprintf("{+%d}", n)
+		}
+		return ref
+	})
 }

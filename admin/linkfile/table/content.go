@@ -9,7 +9,6 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/internal/sheet"
-	"turnout/raftstore/link"
 )
 
 // A sample holds the first non-empty values of a column. A cell with a hyperlink has its address.
@@ -36,10 +35,13 @@ func (s sample) most(f func(string) bool) bool {
 
 func (s sample) hasAddresses() bool { return s.most(sheet.IsAddress) }
 
-// hasStatuses reports whether most values are statuses, apart from those of pages that stay.
+// hasStatuses reports whether most values are statuses, apart from those of pages that stay or go.
 func (s sample) hasStatuses() bool {
-	return slices.DeleteFunc(slices.Clone(s), saysPageStays).most(redirectStatus.MatchString)
+	hasNoRedirect := func(text string) bool { return saysPageStays(text) || removalWords.Has(sheet.Fold(text)) }
+	return slices.DeleteFunc(slices.Clone(s), hasNoRedirect).most(redirectStatus.MatchString)
 }
+
+var removalWords = sheet.NewWords("delete, deleted, remove, removed, gone, 404")
 
 var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
@@ -47,15 +49,22 @@ var (
 	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
 
-var relativePath = regexp.MustCompile(`^\w[\w%-]*[./][\w./%-]*(?:[?#]\S*)?$`)
+var relativePath = regexp.MustCompile(`^[a-z0-9][\w./%-]*(?:[?#]\S*)?$`)
 
-// isRelativePath reports whether text is a path without its leading slash, such as shop/tents or tents.html.
+// isRelativePath reports whether text can be a path without its leading slash, such as shop/tents or tents.html.
 func isRelativePath(text string) bool {
 	first, _, _ := strings.Cut(text, "/")
-	if strings.Contains(first, ":") || strings.HasPrefix(first, "http") || !relativePath.MatchString(text) || sheet.IsNullWord(text) {
+	if strings.HasPrefix(first, "http") || !relativePath.MatchString(text) || sheet.IsNullWord(text) {
 		return false
 	}
 	return !strings.Contains(first, ".") || entry.IsPageName(first)
+}
+
+// hasRelativePaths reports whether most values are relative paths, and not all of those are mere words or dates.
+func (s sample) hasRelativePaths() bool {
+	return s.most(isRelativePath) && slices.ContainsFunc(s, func(text string) bool {
+		return isRelativePath(text) && strings.ContainsAny(text, "./") && typicalSlug.MatchString(text)
+	})
 }
 
 // hasSlugs reports whether most values are distinct words or paths.
@@ -131,8 +140,7 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			rank, known := names[sheet.Fold(name)]
 			c := h.columns[i]
 			isFree := c == nil || (c.name == "note" || c.name == "status") && mapping[c.name] == ""
-			fits := samples[i].hasAddresses() || samples[i].most(isRelativePath) && strings.HasSuffix(sheet.Fold(name), "path") ||
-				field == "slug" && samples[i].hasSlugs()
+			fits := samples[i].hasAddresses() || samples[i].hasRelativePaths() || field == "slug" && samples[i].hasSlugs()
 			if known && isFree && fits && !h.skips(name) && (best < 0 || rank < names[sheet.Fold(h.names[best])]) {
 				best = i
 			}
@@ -140,6 +148,7 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 		return best
 	}
 	h.addOriginalAsSlug(mapping)
+	h.addCurrentAndProposed(samples, mapping)
 	// "URL" and "Link" can be either end of a redirect.
 	for i, c := range h.columns {
 		switch name := sheet.Fold(h.names[i]); {
@@ -169,9 +178,6 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 	// Names such as "Old Wix URL" are too many to list, so one of their words has to do.
 	if !hadSlug && mapping["slug"] == "" {
 		h.useOnly("slug", h.findAddresses(samples, oldWords, newWords))
-		if i := h.indexOf("target"); i >= 0 && newWords.Mentioned(h.names[i]) || len(h.findAddresses(samples, newWords, oldWords)) == 1 {
-			h.useOnly("slug", h.findAddresses(samples, currentWords, newWords))
-		}
 	}
 	if h.has("slug") && mapping["target"] == "" && (!hadSlug || oldWords.Mentioned(h.names[h.indexOf("slug")])) {
 		h.useOnly("target", h.findAddresses(samples, newWords, oldWords))
@@ -208,6 +214,27 @@ func (h *header) addOriginalAsSlug(mapping map[string]string) {
 
 var redirectToNames = sheet.NewWords("redirect to, redirects to")
 
+// addCurrentAndProposed handles a table whose only two columns of addresses have names such as "Current URL"
+// and "New URL". The current addresses must be on one host, unlike the originals of a link shortener.
+func (h *header) addCurrentAndProposed(samples []sample, mapping map[string]string) {
+	var at []int
+	for i, s := range samples {
+		if s.hasAddresses() && !h.skips(h.names[i]) && (h.columns[i] == nil || h.columns[i].name == "target") {
+			at = append(at, i)
+		}
+	}
+	if len(at) != 2 || h.has("slug") || mapping["slug"] != "" || mapping["target"] != "" {
+		return
+	}
+	for n, current := range at {
+		proposed := at[1-n]
+		isProposed := newWords.Mentioned(h.names[proposed]) || proposedWords.Mentioned(h.names[proposed])
+		if currentWords.Mentioned(h.names[current]) && isProposed && samples[current].isSourceOf(samples[proposed], true) {
+			h.columns[current], h.columns[proposed] = columnNamed("slug"), columnNamed("target")
+		}
+	}
+}
+
 // addVagueStatus finds the status among the columns with vagueStatusNames, if it has no column yet.
 // Such a column also replaces a "Redirect type" whose values aren't statuses, and adds to a "Status"
 // that only has words such as "live".
@@ -223,34 +250,37 @@ func (h *header) addVagueStatus(samples []sample) {
 
 var permanentNames = sheet.NewWords("permanent, is permanent")
 
-// permanentColumn stands for a column that says whether a redirect is permanent.
-var permanentColumn = &column{name: "status", set: func(l *link.Link, s string) error {
-	permanent, err := sheet.ParseBool(s)
-	if l.Status = 302; permanent {
-		l.Status = 301
-	}
-	return err
-}}
+// permanentColumn stands for a column that says whether a redirect is permanent. The decoder reads its cells itself.
+var permanentColumn = &column{name: "status"}
 
-// addPermanent takes the status from a column with one of permanentNames, unless another column has it.
+// parseFlag parses true or false, also as PostgreSQL abbreviates them.
+func parseFlag(text string) (value, ok bool) {
+	value, err := sheet.ParseBool(text)
+	return value || text == "t", err == nil || text == "t" || text == "f"
+}
+
+// addPermanent finds a column of flags with one of permanentNames. Beside an expiry, it means that a link has none.
 func (h *header) addPermanent(samples []sample) {
+	isFlag := func(text string) bool {
+		_, ok := parseFlag(text)
+		return ok
+	}
 	for i, name := range h.names {
-		isFree := h.columns[i] == nil && !h.has("status") && !h.skips(name)
-		if permanentNames.Has(sheet.Fold(name)) && (isFree || h.indexOf("status") == i) && !samples[i].hasStatuses() {
+		isFree := h.columns[i] == nil && !h.has("expires_at") && !h.skips(name)
+		if permanentNames.Has(sheet.Fold(name)) && (isFree || h.indexOf("status") == i) && samples[i].most(isFlag) {
 			h.columns[i] = permanentColumn
 		}
 	}
 }
 
-// hasVagueName reports whether the meaning of a column depends on its values or on the other columns.
+// hasVagueName reports whether the meaning of a column depends on its values.
 func (h *header) hasVagueName() bool {
 	for i, name := range h.names {
-		word := sheet.Fold(name)
-		if h.columns[i] == nil && (isVagueStatusName(name) || comparisonNames.Has(word)) || permanentNames.Has(word) {
+		if h.columns[i] == nil && (isVagueStatusName(name) || isComparisonName(name)) || permanentNames.Has(sheet.Fold(name)) {
 			return true
 		}
 	}
-	return h.has("priority") && !h.has("match")
+	return (h.has("priority") || h.has("match")) && !h.has("macros") // Turnout's exports have all three.
 }
 
 func isVagueStatusName(name string) bool {

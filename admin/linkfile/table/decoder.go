@@ -25,6 +25,8 @@ type tableDecoder struct {
 	samples    []sample       // set if the names of the columns aren't enough to find their fields
 	unnamed    bool           // the table has no header row
 	hasMatch   bool           // the table has a column for the kind of match, as Turnout's exports do
+	hasMacros  bool           // the table has a column for macros, so its targets are written for Turnout
+	fromRoot   bool           // the targets are paths without their leading slash
 	query      link.QueryMode // for rows that don't specify one
 }
 
@@ -76,6 +78,7 @@ func (r *tableDecoder) readHeader() error {
 	if err != nil {
 		return textfile.NewFormatError(r.Line, err).WithHeader(r.Names)
 	}
+	r.fromRoot = r.o.Scheme != "" && r.target >= 0 && sampleColumns(r.Preview(), r.target+1)[r.target].hasRelativePaths()
 	if len(r.Titles) > 0 {
 		r.text.Note(1, "", "rows above the column names were skipped")
 	}
@@ -124,8 +127,9 @@ func (r *tableDecoder) matchColumns(names []string) (h *header, unknown []string
 	if !h.has("slug") || !h.has("target") && (!r.keepsMissing() || r.unnamed && len(r.o.Columns) == 0) {
 		return h, nil, r.missingColumns(h)
 	}
-	// Only regex links have a priority, so without a column for the match, it is another system's.
-	if i := h.indexOf("priority"); i >= 0 && r.samples != nil && !h.hasOwnMatch() && r.o.Columns["priority"] == "" {
+	// A priority such as "high" is that of the work on a row, and not the order of regex links.
+	isWord := func(text string) bool { return strings.Trim(text, "-0123456789") != "" }
+	if i := h.indexOf("priority"); i >= 0 && r.samples != nil && slices.ContainsFunc(r.samples[i], isWord) && !h.hasOwnMatch() && r.o.Columns["priority"] == "" {
 		h.columns[i], h.skipped = nil, append(h.skipped, "priority")
 	}
 	unknown, err = h.unknown()
@@ -162,7 +166,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 		r.query = link.QueryOverride
 		r.text.Note(line, "", "new links pass on the visitor's parameters, as Shlink does by default; to change that, add a column query with drop")
 	}
-	r.columns, r.hasMatch = h.columns, h.hasOwnMatch()
+	r.columns, r.hasMatch, r.hasMacros = h.columns, h.hasOwnMatch(), h.has("macros")
 	r.target = h.indexOf("target")
 	r.findMissing(line)
 	return nil

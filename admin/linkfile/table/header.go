@@ -34,7 +34,7 @@ var columnAliases = map[string][]string{
 var lastResortNames = map[string]sheet.Words{
 	"slug": sheet.NewWords(`from, from url, from path, source url, source path, src, old, old url, old path, old link, old slug, old address, old page,
 		legacy url, previous url, request, request url, request path, origin, original, original path, vanity, vanity url, vanity path, short id,
-		short name, shortcut, short key, custom alias, custom slug, url slug, url key, permalink, uri, handle, hash, code, url, name, id,
+		short name, bitlink, shortcut, short key, custom alias, custom slug, url slug, url key, permalink, uri, handle, hash, code, url, page url, name, id,
 		alt, alte url, ancienne url, url antigua`),
 	"target": sheet.NewWords(`to url, to path, target path, target link, destination path, destination link, dest, dest url, dst, new, new url, new path,
 		new link, new address, new page, redirect, redirects to, redirect target, redirect path, redirect link, redirection, location, long, full url,
@@ -46,15 +46,17 @@ var lastResortNames = map[string]sheet.Words{
 var (
 	oldWords = sheet.NewWords(`old, legacy, previous, former, source, from, alte, alter, quelle, von, ancien, ancienne, origine, origen, origem,
 		antigua, antiguo, antiga, antigo, vieja, vecchio, vecchia, oud, oude, gammal, gammel, stary, eski, старый`)
-	newWords = sheet.NewWords(`new, target, destination, to, proposed, suggested, recommended, neu, neue, neuer, ziel, nach, nouveau, nouvelle, cible, destino, nueva, nuevo,
+	newWords = sheet.NewWords(`new, target, destination, to, neu, neue, neuer, ziel, nach, nouveau, nouvelle, cible, destino, nueva, nuevo,
 		nova, novo, nuovo, nuova, destinazione, nieuw, nieuwe, ny, nowy, yeni, новый`)
 	// currentWords name the old address only if another column has the new one.
-	currentWords = sheet.NewWords("current, existing, original, broken, live")
+	currentWords  = sheet.NewWords("current, existing, original, broken, live")
+	proposedWords = sheet.NewWords("proposed, suggested, recommended, redirect")
 )
 
 // vagueStatusNames lists the names of columns that hold the status only if their values are statuses.
 var vagueStatusNames = sheet.NewWords(`type, kind, action, http, http status code, redirect, redirect code, redirect status, redirect status code,
-	redirect style, redirection type, response, response code, expected status, typ, tipo, code http, código, codice, kod, код`)
+	redirect style, redirection type, response, response code, expected status, header, target status code,
+	typ, tipo, code http, código, codice, kod, код`)
 
 // suggestedFields maps column names to the link fields that they might correspond to. The match is
 // uncertain: a campaign, for example, can be a tag or a UTM parameter. These columns are therefore
@@ -63,7 +65,7 @@ var suggestedFields = map[string]string{
 	"campaign": "tags", "campaigns": "tags", "campaignname": "tags", "category": "tags", "categories": "tags",
 	"folder": "tags", "group": "tags", "groups": "tags", "label": "tags",
 	"host": "domain", "hostname": "domain",
-	"active": "enabled", "isactive": "enabled",
+	"active": "enabled", "isactive": "enabled", "published": "enabled",
 	"start": "starts_at", "end": "expires_at", "enddate": "expires_at",
 	"limit": "max_clicks",
 }

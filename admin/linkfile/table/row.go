@@ -15,6 +15,52 @@ import (
 // zeroDate is what MySQL stores for a missing date.
 const zeroDate = "0000-00-00"
 
+// rowHints holds what the cells of a row say about the way to read its other cells.
+type rowHints struct {
+	comparison comparison
+	permanence int  // 301 or 302, if a flag says whether the redirect is permanent
+	hasCode    bool // a status such as 308 takes precedence over that flag
+	stays      bool // the status says that the page doesn't move
+}
+
+// readHint adds the non-empty text of column i to h, and reports whether the column has no other use.
+func (r *tableDecoder) readHint(h *rowHints, i int, text string, line int) bool {
+	var known, permanent bool
+	switch col := r.columns[i]; col {
+	case comparisonColumn:
+		h.comparison, known = parseComparison(r.Names[i], text)
+	case permanentColumn:
+		if permanent, known = parseFlag(text); permanent {
+			h.permanence = 301
+		} else if known {
+			h.permanence = 302
+		}
+	default:
+		if col.name == "status" {
+			h.stays = h.stays || saysPageStays(text)
+			h.hasCode = h.hasCode || strings.ContainsAny(text, "34")
+		}
+		return false
+	}
+	if !known {
+		r.text.Note(line, "", "unknown values of the column %q were skipped", entry.Clip(r.Names[i]))
+	}
+	return true
+}
+
+// cleanTarget rewrites a target that was written for people or for another system.
+func (r *tableDecoder) cleanTarget(l *link.Link, stays bool, line int) {
+	switch {
+	case (stays || l.Status == 410) && !strings.Contains(l.Target, ":") && !sheet.IsAddress(l.Target):
+		l.Target = "" // a remark such as "n/a" or "(gone)"
+	case r.fromRoot && isRelativePath(l.Target) && !sheet.IsAddress(l.Slug):
+		r.text.Note(line, l.Slug, "targets without a leading slash were read as paths from the root of the site, like their slugs")
+		l.Target = "/" + l.Target
+	case l.Match == link.Regex && r.Table != nil && !r.hasMacros:
+		convertGroupReferences(l)
+	}
+}
+
 func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.Item {
 	if err := c.Check(); err != nil {
 		return entry.Item{Err: err}
@@ -24,7 +70,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	l.Status = cmp.Or(r.o.Status, l.Status) // for a status such as "live"
 	var explicit entry.Explicit
 	var rowErr, statusErr error
-	stays, how := false, asWritten
+	var hints rowHints
 	var cell sheet.Cell
 	for i, col := range r.columns[:min(len(r.columns), c.Len())] {
 		if col == nil || c.IsEmpty(i) {
@@ -32,6 +78,9 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 		}
 		c.LoadCell(&cell, i, col.guarded())
 		if cell.Text == "" || !col.text && (sheet.IsNullWord(cell.Text) || strings.HasPrefix(cell.Text, zeroDate)) {
+			continue
+		}
+		if r.readHint(&hints, i, cell.Text, line) {
 			continue
 		}
 		switch col.name {
@@ -42,7 +91,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 				r.text.Note(line, "", "links that were cloaked or forwarded by a page, such as with the type %q, became ordinary redirects", strings.ToLower(cell.Text))
 				continue
 			}
-			explicit.Status, stays = true, stays || saysPageStays(cell.Text)
+			explicit.Status = true
 		case "slug":
 			explicit.LiteralSlug = cell.Literal
 		case "starts_at", "expires_at":
@@ -51,9 +100,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 			}
 		}
 		text, err := r.cellText(col, &cell, c.Separator, line)
-		if err == nil && col == comparisonColumn {
-			how, err = parseComparison(text)
-		} else if err == nil {
+		if err == nil {
 			err = col.set(l, text)
 		}
 		switch {
@@ -74,21 +121,21 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	if err := c.CheckWidth(len(r.columns)); err != nil && !r.extendNote(l, c) {
 		rowErr, statusErr = err, nil
 	}
-	if (stays || l.Status == 410) && !strings.Contains(l.Target, ":") && !sheet.IsAddress(l.Target) {
-		l.Target = "" // a remark such as "n/a" or "(gone)"
+	if hints.permanence != 0 && !hints.hasCode {
+		l.Status, explicit.Status = hints.permanence, true
 	}
-	if r.o.Scheme != "" && isRelativePath(l.Target) && !sheet.IsAddress(l.Slug) {
-		r.text.Note(line, l.Slug, "targets without a leading slash were read as paths from the root of the site, like their slugs")
-		l.Target = "/" + l.Target
-	}
-	if rowErr == nil && !explicit.Domain && r.isNotMoved(l, stays) {
+	r.cleanTarget(l, hints.stays, line)
+	if rowErr == nil && !explicit.Domain && r.isNotMoved(l, hints.stays) {
 		rowErr = errNotMoved
 	} else if statusErr != nil {
 		rowErr = errors.Join(statusErr, rowErr)
 	}
 	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
 	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
-		rowErr = r.convertSlug(&it, how, &explicit, line)
+		rowErr = r.convertSlug(&it, hints.comparison, &explicit, line)
+		if l.Match != link.Regex && r.Table != nil {
+			l.Priority = 0 // Other systems give every row one.
+		}
 	}
 	if rowErr == nil {
 		rowErr = r.o.Complete(&it, explicit, r.text, line)
@@ -136,11 +183,14 @@ func (r *tableDecoder) isNotMoved(l *link.Link, stays bool) bool {
 		host, path, isURL := entry.SplitWebURL(l.Target)
 		return l.Target == l.Slug || isURL && host == r.o.Domain && path == l.Slug
 	}
+	if r.fromRoot && l.Target == "/"+l.Slug {
+		return true
+	}
 	if l.Target == "" || !strings.HasSuffix(l.Slug, l.Target) {
 		return false
 	}
 	host, path, isURL := entry.SplitWebURL(l.Slug)
-	return isURL && (l.Target == l.Slug || host == r.o.Domain && path == l.Target)
+	return isURL && (l.Target == l.Slug || entry.EqualButWWW(host, r.o.Domain) && path == l.Target)
 }
 
 // isOtherStatus reports whether text, an invalid value of column i, may be the status of something
