@@ -219,7 +219,7 @@ func (f *File) dayOfRow(cells []sheet.Cell) (time.Time, error) {
 // A parsedDay is the result of parsing a day.
 type parsedDay struct {
 	date   time.Time
-	period string // the date in a canonical form; empty on error
+	period string // the date in a canonical form, the likelier one if it is ambiguous; empty on other errors
 	err    error
 }
 
@@ -230,6 +230,10 @@ func (f *File) parseDay(text string) parsedDay {
 	}
 	switch date, err := sheet.ParseDay(text, f.dateOrder); {
 	case errors.Is(err, sheet.ErrAmbiguousDate):
+		// The totals are checked as if the user had chosen the first remedy.
+		if likely, err := sheet.ParseDay(text, f.likelyOrder); err == nil {
+			day.period = likely.Format(time.DateOnly)
+		}
 		first, second := orderNames[f.likelyOrder], orderNames[otherOrder(f.likelyOrder)]
 		day.err = advice.Newf("%q is ambiguous", textfile.Clip(text)).InText("; set dates=%s or dates=%s", first, second).
 			Offer(advice.Set("dates", first), advice.Set("dates", second))

@@ -31,7 +31,8 @@ type Profile struct {
 
 	// These fields describe the values that are numbers.
 	nonZero, fractional bool
-	sampleSum           float64  // of the absolute values in the sample
+	sumWithPoint        float64  // of the absolute values in the sample, if the decimal mark is a point
+	sumWithComma        float64  // the same if it is a comma
 	hasDecimals         bool     // a value has a fraction that can't be a group of thousands
 	point, comma        bool     // a value implies that decimal mark
 	plain               bool     // a value has no mark
@@ -133,8 +134,11 @@ func (p *Profile) addNumber(cell *sheet.Cell, sampling bool) {
 	if sampling && a.Percent {
 		p.percentages++
 	} else if sampling {
-		value, _ := a.Value(0) // zero if it is too long
-		p.numbers, p.sampleSum = p.numbers+1, p.sampleSum+value.Abs().InexactFloat64()
+		withPoint, _ := a.Value('.') // zero if it is too long
+		withComma, _ := a.Value(',')
+		p.numbers++
+		p.sumWithPoint += withPoint.Abs().InexactFloat64()
+		p.sumWithComma += withComma.Abs().InexactFloat64()
 	}
 	p.point, p.comma = p.point || a.Decimal == '.', p.comma || a.Decimal == ','
 	p.hasDecimals = p.hasDecimals || a.HasFraction() && a.Ambiguous == 0
@@ -170,8 +174,21 @@ func (p *Profile) HasAmounts() bool {
 	return p.HasNumbers() && (p.fractional || p.signs != nil || p.mixedSigns)
 }
 
-// mean returns the typical size of the numbers.
-func (p *Profile) mean() float64 { return p.sampleSum / float64(max(p.numbers, 1)) }
+// mean returns the typical size of the numbers, for a comparison with those of other. A number such
+// as 1,234 has thousands, unless the values of p, or else of other, show that its mark is the decimal mark.
+func (p *Profile) mean(other *Profile) float64 {
+	point, comma := p.point, p.comma
+	if !point && !comma {
+		point, comma = other.point, other.comma
+	}
+	sum := max(p.sumWithPoint, p.sumWithComma)
+	if point && !comma {
+		sum = p.sumWithPoint
+	} else if comma && !point {
+		sum = p.sumWithComma
+	}
+	return sum / float64(max(p.numbers, 1))
+}
 
 // Most reports whether more than half of the distinct values satisfy f.
 func (p *Profile) Most(f func(value string) bool) bool {

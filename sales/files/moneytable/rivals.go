@@ -100,7 +100,7 @@ func (t *Table) isPrice(c *Column) bool {
 	if t.spec.PassedOnAmounts.Has(sheet.Fold(t.amount.Title)) {
 		factor = 2 // A network passes on most of its revenue.
 	}
-	return t.spec.HasRates && (t.spec.UnrelatedStems.In(c.Title) || c.mean() > factor*t.amount.mean())
+	return t.spec.HasRates && (t.spec.UnrelatedStems.In(c.Title) || c.mean(&t.amount.Profile) > factor*t.amount.mean(&c.Profile))
 }
 
 // compareRivals returns a negative number if a is more likely to be the amount than b.
@@ -115,7 +115,7 @@ func (t *Table) compareRivals(a, b *Column) int {
 	}
 	x, y := likelihood(a), likelihood(b)
 	if x == vagueName && y == vagueName {
-		return cmp.Compare(a.mean(), b.mean())
+		return cmp.Compare(a.mean(&b.Profile), b.mean(&a.Profile))
 	}
 	return cmp.Compare(x, y)
 }

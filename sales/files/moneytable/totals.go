@@ -140,8 +140,9 @@ func (t *Table) checkTotals() error {
 	mismatch := y.compare(t.totalLines)
 	t.note(0, y.totals+len(t.totalLines), "total rows were skipped")
 	t.note(0, y.inherited, "empty cells at the start of a row were read as repeating the row above, as in a pivot table")
+	hasTotal := slices.ContainsFunc(y.summaries, func(row summary) bool { return row.labeled || t.totalLines[row.line] })
 	// A hidden total comes first, because it also explains a mismatch.
-	switch hidden := y.checkHiddenTotals(mismatch == nil && y.totals > 0 && len(y.summaries) > 0); {
+	switch hidden := y.checkHiddenTotals(mismatch == nil && hasTotal); {
 	case hidden != nil && !t.mapping.IgnoreTotals:
 		t.doubts = append(t.doubts, hidden)
 	case doubt != nil:
