@@ -92,7 +92,9 @@ func (f *File) inferSelector() {
 		return
 	}
 	// Any other column about the campaign could hold its name, which links are more likely to have.
-	campaigns := slices.DeleteFunc(t.Undecided(), func(c *moneytable.Column) bool { return !campaignNames.Mentioned(c.Title) })
+	campaigns := slices.DeleteFunc(t.Undecided(), func(c *moneytable.Column) bool {
+		return !campaignNames.Mentioned(c.Title) || campaignSettings.Mentioned(c.Title)
+	})
 	if len(campaigns) == 1 && sheet.Fold(campaigns[0].Title) == "campaignid" {
 		t.Use(campaigns[0], campaignField)
 		t.Note("the costs apply to clicks whose utm_campaign is the ID in the column %s, not the campaign's name", campaigns[0].Quoted())

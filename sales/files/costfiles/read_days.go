@@ -2,6 +2,7 @@ package costfiles
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"turnout/internal/advice"
@@ -42,13 +43,11 @@ func (f *File) checkDays() {
 	days := sortedDates(f.day, f.likelyOrder)
 	// Campaigns that each have one row could also have started on consecutive days.
 	isDaily := isConsecutive(days) && !slices.ContainsFunc(f.selectors, func(s selector) bool { return s.Repeats == 0 })
-	if i := slices.IndexFunc(dates, func(c *moneytable.Column) bool { return c.Index == f.day.Index+1 }); i >= 0 && f.end == nil && !isDay && !isDaily {
-		if ends := sortedDates(dates[i], f.likelyOrder); len(ends) > 0 && len(days) > 0 && !ends[0].Before(days[0]) {
-			f.end = dates[i]
-			t.Use(f.end, endField)
-		}
+	if i := slices.IndexFunc(dates, func(c *moneytable.Column) bool { return c.Index == f.day.Index+1 }); i >= 0 && f.end == nil && !isDay && f.endsPeriods(dates[i], days, isDaily) {
+		f.end = dates[i]
+		t.Use(f.end, endField)
 	}
-	periodic := isPeriodic(days) || periodStems.In(f.day.Title)
+	periodic := isPeriodic(days) || periodStems.In(f.day.Title) || slices.ContainsFunc(t.Titles(), statesLongerPeriods)
 	problem := advice.Newf("the column %s may hold the start of a longer period; %s", f.day.Quoted(), f.exportByDay())
 	switch {
 	case f.end != nil || isDaily:
@@ -62,14 +61,31 @@ func (f *File) checkDays() {
 	}
 }
 
-// findDateOrder sets the order of day and month, as far as the options or the dates determine it,
-// and the order to suggest otherwise.
+// endsPeriods reports whether c holds the ends of periods that start on the sorted days. If those
+// look like the days of a daily report, the names must also be a pair such as "Start Time" and "End
+// Time", and the first period must not end on the next day, which may mean its midnight.
+func (f *File) endsPeriods(c *moneytable.Column, days []time.Time, isDaily bool) bool {
+	ends := sortedDates(c, f.likelyOrder)
+	if len(ends) == 0 || len(days) == 0 || ends[0].Before(days[0]) {
+		return false
+	}
+	isPair := sheet.Fold(c.Title) == strings.Replace(sheet.Fold(f.day.Title), "start", "end", 1)
+	return !isDaily || isPair && ends[0].Sub(days[0]) != 24*time.Hour
+}
+
+// findDateOrder sets the order of day and month, as far as the options, the dates or the period in
+// the titles determine it, and the order to suggest otherwise.
 func (f *File) findDateOrder() {
 	witnesses := map[sheet.DateOrder]int{}
 	for _, value := range f.day.Values {
 		witnesses[sheet.OrderOf(value)]++
 	}
 	isFuture := func(days []time.Time) bool { return len(days) > 0 && f.isFuture(days[len(days)-1]) }
+	// The titles may be in another order, because a spreadsheet reformats only the cells that are dates.
+	first, last := periodInTitles(f.table.Titles())
+	inPeriod := func(days []time.Time) bool {
+		return len(days) > 0 && !days[0].Before(first) && !days[len(days)-1].After(last)
+	}
 	f.dateOrder, f.likelyOrder = f.day.Order, sheet.DayFirst
 	for _, order := range []sheet.DateOrder{sheet.DayFirst, sheet.MonthFirst} {
 		days, swapped := sortedDates(f.day, order), sortedDates(f.day, otherOrder(order))
@@ -78,7 +94,7 @@ func (f *File) findDateOrder() {
 			if f.opts.Dates == orderNames[order] {
 				f.dateOrder = order
 			}
-		case f.day.Order == 0 && isFuture(swapped) && !isFuture(days):
+		case f.day.Order == 0 && !isFuture(days) && (isFuture(swapped) || inPeriod(days) && !inPeriod(swapped)):
 			f.dateOrder = order
 		case f.day.Order&otherOrder(order) != 0 && witnesses[otherOrder(order)] <= 1 && witnesses[order] > 2:
 			f.dateOrder, f.strayOrder = order, otherOrder(order)

@@ -63,6 +63,8 @@ func TestTotalRows(t *testing.T) {
 		{"a row is missing above a cumulative total", head + rows + "누적,,31.48\n", inferred, "refused: line 4: the file's total is 31.48…"},
 		{"computed before rounding", head + rows + "Total,,25.49\n", inferred, both},
 		{"an average", head + rows + "Average,,12.74\n", inferred, both},
+		{"an average in a skipped column", "Account," + head + "Shop,Tea,2026-12-20,21.37\nAverage,,,21.37\n", inferred, "Dec20 Tea 21.37"},
+		{"a ranking is no average", "Day,Campaign,Cost,Quality ranking\n2026-12-20,Tea,21.37,Average\n,Cups,4.11,Average\n", inferred, both},
 		{"subtotals", head + rows + ",2026-12-20,25.48\nTea,2026-12-21,1.00\n,2026-12-21,1.00\nGrand Total,,26.48\n", inferred, both + " | Dec21 Tea 1.00"},
 		{"a row is missing", head + rows + "Total,,31.48\n", inferred, "refused: line 4: the file's total is 31.48, but its rows add up to 25.48; check that the file is complete and unfiltered, or set ignore_totals=true…"},
 		{"a row is missing above an unlabeled total", head + rows + ",,31.48\n", inferred, "refused: line 4: the file's total is 31.48…"},
@@ -175,6 +177,12 @@ func TestAmountsAreReadByColumn(t *testing.T) {
 		{"micros", "segments.date,campaign.name,metrics.cost_micros\n2026-12-20,Tea,1250000\n", inferred, "Dec20 Tea 1.250000"},
 		{"a second amount", "Day,Campaign,Cost,Þóknun\n2026-12-20,Tea,$8.00,$1.20\n", inferred, `refused: line 1: the columns "Cost" and "Þóknun" could both be the cost; choose one with column=cost=Cost or column=cost=Þóknun`},
 		{"counts with decimals", "Date,Campaign,Spend,Adds to Cart,Assists\n2026-12-20,Tea,8.00,20.0,1.25\n", inferred, "Dec20 Tea 8.00"},
+		{"customers are no custo", "Day,Campaign,Spend,New customers,Custom events\n2026-12-20,Tea,8.00,3,5\n", inferred, "Dec20 Tea 8.00"},
+		{"a second custo", "Dia,Campanha,Gasto,Custos extras\n2026-12-20,Tea,8.00,3\n", inferred, `refused: line 1: the columns "Gasto" and "Custos extras" could both be…`},
+		{"ratios", "Day,Campaign,Spend,eCPSU,CAC,Return on ad spend\n2026-12-20,Tea,$8.00,$0.20,$4.00,2.55\n", inferred, "Dec20 Tea 8.00 USD"},
+		{"revenue in Portuguese", "data,nome_campanha,Gasto (R$),Receita (R$)\n2026-12-20,Tea,8.00,30.00\n", inferred, "Dec20 Tea 8.00 BRL"},
+		{"a sales tax in Spanish", "Día,Campaña,Gasto,Impuesto sobre ventas\n2026-12-20,Tea,$8.00,$1.28\n", inferred, `refused: line 1: the columns "Gasto" and "Impuesto sobre ventas" could both be…`},
+		{"LinkedIn's API", "date,campaign,costInLocalCurrency\n2026-12-20,Tea,8.00\n", inferred, "Dec20 Tea 8.00"},
 		{"a platform's name", "Day,Campaign,Amount spent (USD),Messaging cost\n2026-12-20,Tea,8.00,1.25\n", inferred, "Dec20 Tea 8.00 USD"},
 		{"no column names", "2026-12-20,Tea,8.00\n2026-12-21,Tea,1.50\n", inferred, "Dec20 Tea 8.00 | Dec21 Tea 1.50"},
 		{"a quote that isn't closed", "Day,Campaign,Cost\n2026-12-20,\"Tea,8\n2026-12-20,9\" pots,2\n2026-12-20,\"Cups, big\",1\n", inferred,
@@ -188,6 +196,7 @@ func TestAmountsAreReadByColumn(t *testing.T) {
 
 func TestDaysAndIDsOfCosts(t *testing.T) {
 	const period = "Start date,End date,Campaign,Cost\n"
+	const times, ambiguous = "Start Time,End Time,Campaign,Spend\n", "Day,Campaign,Cost\n3/4/2026,Tea,1\n"
 	runLayoutTests(t, []layoutTest{
 		{"a weekday", "Day,Campaign,Cost\n\"Sun, Dec 20, 2026\",Tea,1\n", inferred, "Dec20 Tea 1"},
 		{"no day", "Report\n\"December 1, 2026 - December 20, 2026\"\nCampaign,Cost\nTea,9.00\n", inferred, "refused: line 3: there is no column with the day; export the report with a row for each day…"},
@@ -207,6 +216,17 @@ func TestDaysAndIDsOfCosts(t *testing.T) {
 		{"one date in another order", "Day,Campaign,Cost\n12/3/2026,A,1\n12/13/2026,A,2\n14/12/2026,A,3\n12/15/2026,A,4\n12/16/2026,A,5\n", inferred,
 			`Dec3 A 1 | Dec13 A 2 | line 4: "14/12/2026" has day and month in another order than the other dates | Dec15 A 4 | Dec16 A 5`},
 		{"the likelier order comes first", "Day,Campaign,Cost\n3/4/2026,A,1\n3/5/2026,A,1\n", inferred, `line 2: "3/4/2026" is ambiguous; set dates=month-first or dates=day-first…`},
+		{"the title has the period", "Report period: 3/1/2026 - 3/20/2026\n" + ambiguous, inferred, "Mar4 Tea 1"},
+		{"the title has another order", "Report period: 4/1/2026 - 4/20/2026\n" + ambiguous, inferred, "Apr3 Tea 1"},
+		{"two titles have the period", "\"Start: March 1, 2026, 12:00 AM\"\n\"End: March 7, 2026, 11:59 PM\"\n" + ambiguous, inferred, "Mar4 Tea 1"},
+		{"both orders fit the title", "2026-03-01 to 2026-04-30\n" + ambiguous, inferred, `line 3: "3/4/2026" is ambiguous…`},
+		{"the title is ambiguous too", "Report period: 3/1/2026 - 3/7/2026\n" + ambiguous, inferred, `line 3: "3/4/2026" is ambiguous…`},
+		{"the title has no period", "Created on 2026-04-03\n" + ambiguous, inferred, `line 3: "3/4/2026" is ambiguous…`},
+		{"one month", "Report Aggregation: Monthly\nTimePeriod,CampaignName,Spend\n2026-11-01,Tea,9\n", inferred, `refused: line 2: the column "TimePeriod" may hold the start of a longer period…`},
+		{"one day", "Report Name: Monthly\nReport Aggregation: Daily\nTimePeriod,CampaignName,Spend\n2026-11-01,Tea,9\n", inferred, "Nov1 Tea 9"},
+		{"periods that start on consecutive days", times + "2026-11-03,2026-11-30,Tea,9\n2026-11-04,2026-11-30,Tea,8\n", inferred, "refused: line 2: the row covers all days…"},
+		{"days that end at midnight", times + "2026-11-03 00:00,2026-11-04 00:00,Tea,9\n2026-11-04 00:00,2026-11-05 00:00,Tea,8\n", inferred, "Nov3 Tea 9 | Nov4 Tea 8"},
+		{"a campaign's ID and type", "date,campaign_id,campaign_type,spend\n2026-12-20,1001,Search,1\n", inferred, "Dec20 1001 1"},
 		{"a rounded ID", "Day,Ad ID,Cost\n2026-12-20,1.2398E+17,1\n", api.TableMapping{Columns: map[string]string{"sub1": "Ad ID"}}, "line 2: sub1: a spreadsheet rounded it to 1.2398E+17…"},
 		{"an unused rounded ID", "Day,Campaign,Ad ID,Cost\n2026-12-20,Tea,1.2398E+17,1\n", inferred, "Dec20 Tea 1"},
 	})

@@ -21,10 +21,10 @@ const (
 	earningDays = `date shipped, shipped date, transaction date, sale date, order date, action date, event date, conversion date, versanddatum,
 		date d'expédition, fecha de envío, data de envio, data di spedizione, 発送日`
 
-	englishCosts = "cost, costs, spend, spent, amount spent, total cost, total spend, total spent, ad spend, spend in account currency, metrics.cost, amount"
+	englishCosts = "cost, costs, spend, spent, amount spent, total cost, total spend, total spent, ad spend, spend in account currency, cost in local currency, metrics.cost, amount"
 	// platformCosts are the names in the reports of Meta, Pinterest and Google's API.
 	platformCosts = `amount spent, spend in account currency, metrics.cost, ausgegebener betrag, montant dépensé, importe gastado, valor usado, importo speso,
-		besteed bedrag, wydana kwota, harcanan tutar, jumlah yang dibelanjakan, số tiền đã chi tiêu, 消化金額`
+		besteed bedrag, wydana kwota, harcanan tutar, jumlah yang dibelanjakan, số tiền đã chi tiêu, 消化金額, المبلغ الذي تم إنفاقه`
 )
 
 // dayNames holds the names that mean a single day, as opposed to the start of a period.
@@ -47,7 +47,8 @@ var selectorNames = map[string]string{
 	costs.Link: "slug, short link, short url",
 	"utm_campaign": `campaign, campaign name, kampagne, kampagnenname, campagne, nom de la campagne, campagnenaam, campaña, nombre de la campaña, campanha,
 		nome da campanha, campagna, nome della campagna, kampanj, kampanje, kampanja, kampania, nazwa kampanii, kampaň, kampány, campanie, kampanya,
-		καμπάνια, кампания, название кампании, кампанія, kampanye, nama kampanye, chiến dịch, tên chiến dịch, キャンペーン, キャンペーン名, 广告系列, 广告系列名称, 캠페인`,
+		καμπάνια, кампания, название кампании, кампанія, kampanye, nama kampanye, chiến dịch, tên chiến dịch, キャンペーン, キャンペーン名, 广告系列, 广告系列名称, 캠페인,
+		nome campanha, nombre campaña, nom campagne, nome campagna, اسم الحملة`,
 	"utm_source": "source",
 	"utm_medium": "medium",
 	trackingField: `tracking code, tracking tag, associate tag, id de suivi, id de seguimiento, id de rastreamento, id di tracciamento, トラッキングid,
@@ -55,6 +56,9 @@ var selectorNames = map[string]string{
 }
 
 var campaignNames = sheet.NewWords(selectorNames[campaignField])
+
+// campaignSettings holds the words in the names of columns that describe a campaign without identifying it.
+var campaignSettings = sheet.NewWords("type, status, objective, budget, date")
 
 // baseSpec describes a table of costs without its selector fields.
 var baseSpec = moneytable.Spec{
@@ -74,11 +78,12 @@ var baseSpec = moneytable.Spec{
 	EnglishAmounts:  sheet.NewWords(englishCosts),
 	VagueAmounts:    sheet.NewWords("amount"),
 	PlatformAmounts: sheet.NewWords(platformCosts),
-	AmountStems: moneytable.NewStems(`cost, costs, spend, spent, charge, billed, kosten, ausgabe, coût, dépens, coste, costo, gasto, custo, spesa, kostnad, koszt,
+	AmountStems: moneytable.NewStems(`cost, costs, spend, spent, charge, billed, kosten, ausgabe, coût, dépens, coste, costo, gasto, custo, custos, spesa, kostnad, koszt,
 		maliyet, стоимость, расход, 費用, 费用, 비용`),
-	PartStems: moneytable.NewStems("fee, fees, tax, vat, credit, refund, adjustment, gebühr, mwst, frais"),
+	PartStems: moneytable.NewStems("fee, fees, tax, vat, credit, refund, adjustment, gebühr, mwst, frais, impuesto, imposto"),
 	UnrelatedStems: moneytable.NewStems(`conv, conversion, results, purchase, leads, installs, sales, revenue, payout, profit, value, budget, bid, cpa, frequency,
 		reach, position, score, share, clicks, impr, impression, interaction, views, umsatz, wert, ergebnisse, gebot, frequenz, reichweite, klicks,
 		valeur, résultats, enchère, répétition, clics, valor, resultados, presupuesto, frecuencia, conversões, orçamento, cliques, valore, risultati,
-		conversies, konverter, konwersje, konverze, dönüşüm, конверси, доход, бюджет, コンバージョン, 予算, 转化, 预算, 전환, 예산`),
+		conversies, konverter, konwersje, konverze, dönüşüm, конверси, доход, бюджет, コンバージョン, 予算, 转化, 预算, 전환, 예산,
+		cac, cpi, ecpa, ecpi, ecpsu, erpsu, aov, ltv, gmv, receita, faturamento, vendas, ingresos, ventas`),
 }

@@ -127,7 +127,7 @@ func (t *Table) classify(r *Row, group []sheet.Cell) error {
 		if slices.ContainsFunc(t.layout.Keys, func(c *Column) bool { return t.isTotalLabel(r.Cells[c.Index].Text) }) {
 			r.kind = totalRow
 		}
-	case slices.ContainsFunc(r.Cells, func(c sheet.Cell) bool { return statisticLabels.Has(sheet.Fold(c.Text)) }):
+	case t.hasStatisticLabel(r):
 		r.kind = noteRow
 	case t.hasTotalLabel(r, group):
 		r.kind = totalRow
@@ -187,6 +187,14 @@ func (t *Table) isTotalLabel(text string) bool {
 	}
 	// Most keys are dates and IDs, which are not worth folding.
 	return text != "" && (text[0] < '0' || text[0] > '9') && sheet.IsTotalLabel(text)
+}
+
+// hasStatisticLabel reports whether r starts with a word such as "Average", or has one as a key.
+// Elsewhere, such a word is a value, as in Meta's quality rankings.
+func (t *Table) hasStatisticLabel(r *Row) bool {
+	first := slices.IndexFunc(r.Cells, func(c sheet.Cell) bool { return !c.IsEmpty() })
+	isLabel := func(c *Column) bool { return statisticLabels.Has(sheet.Fold(r.Cells[c.Index].Text)) }
+	return first >= 0 && isLabel(t.Columns[first]) || slices.ContainsFunc(t.layout.Keys, isLabel)
 }
 
 // hasTotalLabel reports whether the incomplete row r is labeled as a total. A name such as "Total

@@ -165,6 +165,9 @@ func Open(src sheet.Source, spec *Spec, m api.TableMapping, defaultCurrency stri
 // Close removes the table's temporary files.
 func (t *Table) Close() error { return t.sheet.Close() }
 
+// Titles returns the non-empty cells above the header row.
+func (t *Table) Titles() []string { return t.sheet.Titles }
+
 // Field returns the preferred column for the named field, or nil if there is none.
 func (t *Table) Field(name string) *Column {
 	if list := t.byField[name]; len(list) > 0 {

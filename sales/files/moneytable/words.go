@@ -21,8 +21,12 @@ func NewStems(list string) Stems {
 	return stems
 }
 
+// wholeStems holds the longer stems that also occur in unrelated words, as "custo" does in "customer".
+var wholeStems = sheet.NewWords("custo")
+
 // In reports whether name contains one of the stems. A stem of up to four letters must be a whole
-// word, unless its script doesn't separate words. Longer stems can be part of a compound.
+// word, unless its script doesn't separate words. Longer stems, other than wholeStems, can be part of
+// a compound.
 func (s Stems) In(name string) bool {
 	if len(name) > maxNameLen {
 		return false
@@ -33,7 +37,7 @@ func (s Stems) In(name string) bool {
 	}
 	return slices.ContainsFunc(s, func(stem string) bool {
 		first, _ := utf8.DecodeRuneInString(stem)
-		if utf8.RuneCountInString(stem) > 4 || unicode.In(first, unicode.Han, unicode.Katakana, unicode.Hiragana, unicode.Hangul) {
+		if utf8.RuneCountInString(stem) > 4 && !wholeStems.Has(stem) || unicode.In(first, unicode.Han, unicode.Katakana, unicode.Hiragana, unicode.Hangul) {
 			return strings.Contains(folded, stem)
 		}
 		return stem == folded || slices.Contains(words, stem)
@@ -48,7 +52,7 @@ var currencyNames = sheet.NewWords(`commission currency, payout currency, curren
 	валюта, код валюты, mata uang, tiền tệ, 通貨, 通貨コード, 货币, 币种, 货币代码, 幣別, 통화, 통화 코드`)
 
 // rateStems occur in the names of ratios and averages, which are never the amount.
-var rateStems = NewStems(`rate, ratio, percent, pct, per, avg, average, epc, ecpc, ecpm, cpc, cpm, cpv, cpl, cpp, ctr, cvr, cr, roi, roas,
+var rateStems = NewStems(`rate, ratio, percent, pct, per, avg, average, epc, ecpc, ecpm, cpc, cpm, cpv, cpl, cpp, ctr, cvr, cr, roi, roas, return on,
 	satz, prozent, provisionssatz, durchschn, pro, taux, moy, moyen, par, tasa, porcentaje, promedio, medio, prom, por, taxa, méd,
 	tasso, percentuale, gem, stawka, śr, oran, ort, ставка, процент, средн, 率, 単価, 平均, 율, 평균`)
 
