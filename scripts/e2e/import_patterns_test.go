@@ -21,6 +21,8 @@ func TestPatternsInTables(t *testing.T) {
 /tag/{term}/,/find?q={term}&a=1
 /p/:year/[name].html,/posts/[name]/:year
 /docs/:rest*,/help/:rest*
+/shop/,/store
+^/shop/(.*),/store?item=$1
 `)
 	for path, want := range map[string]string{
 		"/blog": "/blog/", "/blog/": "",
@@ -32,6 +34,7 @@ func TestPatternsInTables(t *testing.T) {
 		"/tag/x&a=2": "/find?q=x%26a%3D2&a=1", "/tag/x/y": "",
 		"/p/2026/a%20b.html": "/posts/a%20b/2026", "/p/2026/a-html": "",
 		"/docs": "/help/", "/docs/a/b/": "/help/a/b/", "/docsy": "",
+		"/shop/": "/store", "/shop/a&b": "/store?item=a%26b",
 	} {
 		if got := strings.TrimPrefix(n.follow(path).Header.Get("Location"), "https://127.0.0.1"); got != want {
 			t.Errorf("%s leads to %q, want %q", path, got, want)
