@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"turnout/admin/api"
+	"turnout/internal/smallsort"
 )
 
 const (
@@ -65,9 +66,9 @@ func (s *Server) searchClicks(w *response, r *request) (err error) {
 		found.Clicks, found.More = append(found.Clicks, other.Clicks...), found.More || other.More
 	}
 	// A click may be in a log and in its copy. Prefer a click with a record to one without.
-	slices.SortFunc(found.Clicks, func(a, b api.FoundClick) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(b.Node, a.Node)) })
+	smallsort.Stable(found.Clicks, func(a, b api.FoundClick) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(b.Node, a.Node)) })
 	found.Clicks = slices.CompactFunc(found.Clicks, func(a, b api.FoundClick) bool { return a.ID == b.ID })
-	slices.SortStableFunc(found.Clicks, func(a, b api.FoundClick) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(found.Clicks, func(a, b api.FoundClick) int { return b.Time.Compare(a.Time) })
 	if len(found.Clicks) > q.Limit {
 		found.Clicks, found.More = found.Clicks[:q.Limit], true
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"turnout/admin/api"
+	"turnout/internal/smallsort"
 )
 
 // allNodes is the value of the "node" parameter that selects every node.
@@ -109,6 +110,6 @@ func decodeResponses[T any](responses []nodeResponse) (got []T, missing []string
 
 // sortByNode sorts list in place by node ID and returns it.
 func sortByNode[T any](list []T, node func(T) string) []T {
-	slices.SortFunc(list, func(a, b T) int { return cmp.Compare(node(a), node(b)) })
+	smallsort.Stable(list, func(a, b T) int { return cmp.Compare(node(a), node(b)) })
 	return list
 }

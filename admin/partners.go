@@ -13,6 +13,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/linkowner"
+	"turnout/internal/smallsort"
 	"turnout/raftstore"
 	"turnout/sales/files/partnerfile"
 	"turnout/sales/state/commission"
@@ -224,7 +225,7 @@ func (s *Server) listRefusedPostbacks(w *response, r *request) error {
 			Payout: string(payout), Currency: currency,
 		})
 	}
-	slices.SortStableFunc(out.Postbacks, func(a, b api.RefusedPostback) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(out.Postbacks, func(a, b api.RefusedPostback) int { return b.Time.Compare(a.Time) })
 	return w.json(http.StatusOK, out)
 }
 

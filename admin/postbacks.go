@@ -11,6 +11,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/internal/smallsort"
 	"turnout/sales/state/conversions"
 )
 
@@ -71,7 +72,7 @@ func (s *Server) listPostbacks(w *response, r *request) error {
 		for _, l := range lists {
 			all.Postbacks = append(all.Postbacks, l.Postbacks...)
 		}
-		slices.SortStableFunc(all.Postbacks, func(a, b api.PostbackRecord) int { return b.Time.Compare(a.Time) })
+		smallsort.Stable(all.Postbacks, func(a, b api.PostbackRecord) int { return b.Time.Compare(a.Time) })
 		all.Postbacks = all.Postbacks[:min(len(all.Postbacks), f.Limit)]
 	}
 	return w.json(http.StatusOK, all)

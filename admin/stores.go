@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"turnout/admin/api"
+	"turnout/internal/smallsort"
 	"turnout/raftstore"
 	"turnout/sales/state/stores"
 )
@@ -196,7 +197,7 @@ func (s *Server) listStoreEvents(w *response, r *request) error {
 	for _, list := range others {
 		out.Events, out.Waiting = append(out.Events, list.Events...), out.Waiting+list.Waiting
 	}
-	slices.SortStableFunc(out.Events, func(a, b api.StoreEvent) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(out.Events, func(a, b api.StoreEvent) int { return b.Time.Compare(a.Time) })
 	out.Events, out.MissingNodes = nonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
 	return w.json(http.StatusOK, out)
 }

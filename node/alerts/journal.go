@@ -12,6 +12,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/internal/durable"
+	"turnout/internal/smallsort"
 	"turnout/node/alerts/webhook"
 )
 
@@ -77,7 +78,7 @@ func (j journal) prune(now time.Time, limit int) {
 		return
 	}
 	ended := slices.DeleteFunc(j.entries(), func(e entry) bool { return e.Ended.IsZero() })
-	slices.SortStableFunc(ended, func(a, b entry) int { return a.Ended.Compare(b.Ended) })
+	smallsort.Stable(ended, func(a, b entry) int { return a.Ended.Compare(b.Ended) })
 	for _, e := range ended[:min(len(ended), len(j)-limit)] {
 		delete(j, keyOf(&e.Alert))
 	}
@@ -85,7 +86,9 @@ func (j journal) prune(now time.Time, limit int) {
 
 // entries returns all entries, most severe first.
 func (j journal) entries() []entry {
-	return slices.SortedFunc(maps.Values(j), func(a, b entry) int { return compareAlerts(&a.Alert, &b.Alert) })
+	list := slices.Collect(maps.Values(j))
+	smallsort.Stable(list, func(a, b entry) int { return compareAlerts(&a.Alert, &b.Alert) })
+	return list
 }
 
 // A journalFile is the JSON document in which a node saves its journal.

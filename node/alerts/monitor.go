@@ -14,6 +14,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/internal/retry"
+	"turnout/internal/smallsort"
 	"turnout/internal/spelling"
 	"turnout/node/alerts/webhook"
 	"turnout/raftstore/link"
@@ -246,7 +247,7 @@ func (m *Monitor) findings(c *api.Cluster) []finding {
 	for i := range all {
 		all[i].Muted = slices.Contains(muted, all[i].Name)
 	}
-	slices.SortFunc(all, func(a, b finding) int { return compareAlerts(&a.Alert, &b.Alert) })
+	smallsort.Stable(all, func(a, b finding) int { return compareAlerts(&a.Alert, &b.Alert) })
 	return all
 }
 

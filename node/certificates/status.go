@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"turnout/admin/api"
+	"turnout/internal/smallsort"
 )
 
 // List returns the certificate status of every domain that is configured for automatic
@@ -29,7 +30,7 @@ func (m *Manager) List() []api.Certificate {
 			list = append(list, c)
 		}
 	}
-	slices.SortFunc(list, func(a, b api.Certificate) int { return cmp.Compare(a.Domain, b.Domain) })
+	smallsort.Stable(list, func(a, b api.Certificate) int { return cmp.Compare(a.Domain, b.Domain) })
 	return list
 }
 

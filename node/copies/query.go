@@ -10,6 +10,7 @@ import (
 
 	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/internal/smallsort"
 	"turnout/raftstore/state/datasets"
 )
 
@@ -57,7 +58,7 @@ func (m *Manager) Locate(since time.Time) (list []reporting.Dataset) {
 			list = append(list, reporting.Dataset{Name: m.name(d), Node: d.Node, Sources: m.sources(d), Gaps: gapsOf(d)})
 		}
 	}
-	slices.SortFunc(list, func(a, b reporting.Dataset) int { return strings.Compare(a.Name, b.Name) })
+	smallsort.Stable(list, func(a, b reporting.Dataset) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 
