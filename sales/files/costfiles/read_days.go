@@ -73,19 +73,22 @@ func (f *File) endsPeriods(c *moneytable.Column, days []time.Time, isDaily bool)
 	return !isDaily || isPair && ends[0].Sub(days[0]) != 24*time.Hour
 }
 
-// findDateOrder sets the order of day and month, as far as the options, the dates or the period in
-// the titles determine it, and the order to suggest otherwise.
+// statesLongerPeriods reports whether a title says that each row covers more than a day, as
+// Microsoft's "Report Aggregation: Monthly" does.
+func statesLongerPeriods(title string) bool {
+	_, rest, _ := strings.Cut(strings.ToLower(title), "aggregation:")
+	words := strings.Fields(rest)
+	return len(words) > 0 && periodStems.In(words[0])
+}
+
+// findDateOrder sets the order of day and month, as far as the options or the dates determine it,
+// and the order to suggest otherwise.
 func (f *File) findDateOrder() {
 	witnesses := map[sheet.DateOrder]int{}
 	for _, value := range f.day.Values {
 		witnesses[sheet.OrderOf(value)]++
 	}
 	isFuture := func(days []time.Time) bool { return len(days) > 0 && f.isFuture(days[len(days)-1]) }
-	// The titles may be in another order, because a spreadsheet reformats only the cells that are dates.
-	first, last := periodInTitles(f.table.Titles())
-	inPeriod := func(days []time.Time) bool {
-		return len(days) > 0 && !days[0].Before(first) && !days[len(days)-1].After(last)
-	}
 	f.dateOrder, f.likelyOrder = f.day.Order, sheet.DayFirst
 	for _, order := range []sheet.DateOrder{sheet.DayFirst, sheet.MonthFirst} {
 		days, swapped := sortedDates(f.day, order), sortedDates(f.day, otherOrder(order))
@@ -94,7 +97,7 @@ func (f *File) findDateOrder() {
 			if f.opts.Dates == orderNames[order] {
 				f.dateOrder = order
 			}
-		case f.day.Order == 0 && !isFuture(days) && (isFuture(swapped) || inPeriod(days) && !inPeriod(swapped)):
+		case f.day.Order == 0 && isFuture(swapped) && !isFuture(days):
 			f.dateOrder = order
 		case f.day.Order&otherOrder(order) != 0 && witnesses[otherOrder(order)] <= 1 && witnesses[order] > 2:
 			f.dateOrder, f.strayOrder = order, otherOrder(order)

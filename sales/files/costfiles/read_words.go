@@ -21,7 +21,7 @@ const (
 	earningDays = `date shipped, shipped date, transaction date, sale date, order date, action date, event date, conversion date, versanddatum,
 		date d'expédition, fecha de envío, data de envio, data di spedizione, 発送日`
 
-	englishCosts = "cost, costs, spend, spent, amount spent, total cost, total spend, total spent, ad spend, spend in account currency, cost in local currency, metrics.cost, amount"
+	englishCosts = "cost, costs, spend, spent, amount spent, total cost, total spend, total spent, ad spend, spend in account currency, metrics.cost, amount"
 	// platformCosts are the names in the reports of Meta, Pinterest and Google's API.
 	platformCosts = `amount spent, spend in account currency, metrics.cost, ausgegebener betrag, montant dépensé, importe gastado, valor usado, importo speso,
 		besteed bedrag, wydana kwota, harcanan tutar, jumlah yang dibelanjakan, số tiền đã chi tiêu, 消化金額, المبلغ الذي تم إنفاقه`

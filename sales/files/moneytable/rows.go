@@ -132,6 +132,8 @@ func (t *Table) classify(r *Row, group []sheet.Cell) error {
 	case t.hasTotalLabel(r, group):
 		r.kind = totalRow
 	case t.inherit(r, group):
+	case slices.ContainsFunc(r.Cells, isStatisticLabel) && !slices.ContainsFunc(t.layout.Keys, func(c *Column) bool { return !r.Cells[c.Index].IsEmpty() }):
+		r.kind = noteRow
 	default:
 		r.kind = incompleteRow
 	}
@@ -189,11 +191,13 @@ func (t *Table) isTotalLabel(text string) bool {
 	return text != "" && (text[0] < '0' || text[0] > '9') && sheet.IsTotalLabel(text)
 }
 
+func isStatisticLabel(c sheet.Cell) bool { return statisticLabels.Has(sheet.Fold(c.Text)) }
+
 // hasStatisticLabel reports whether r starts with a word such as "Average", or has one as a key.
-// Elsewhere, such a word is a value, as in Meta's quality rankings.
+// Elsewhere, such a word may be a value, as in Meta's quality rankings.
 func (t *Table) hasStatisticLabel(r *Row) bool {
 	first := slices.IndexFunc(r.Cells, func(c sheet.Cell) bool { return !c.IsEmpty() })
-	isLabel := func(c *Column) bool { return statisticLabels.Has(sheet.Fold(r.Cells[c.Index].Text)) }
+	isLabel := func(c *Column) bool { return isStatisticLabel(r.Cells[c.Index]) }
 	return first >= 0 && isLabel(t.Columns[first]) || slices.ContainsFunc(t.layout.Keys, isLabel)
 }
 
