@@ -183,7 +183,8 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"permanent beside a status", "source,destination,status,permanent\n/a,/1,308,true\n", site, "a https://e.com/1 308"},
 		{"paths without slashes", "request_path,target_path\na.html,one.html\nb,x/two\nc,f.com/3\nd,x/4\n", site,
 			"a.html https://e.com/one.html 302 | b https://e.com/x/two 302 | c https://f.com/3 302 | d https://e.com/x/4 302"},
-		{"targets that may be no paths from the root", "slug,target\n/x/a,one.html\nb,n/a\nc,two\n", site, "x/a one.html 302 | b n/a 302 | c https://e.com/two 302"},
+		{"targets that may be no paths from the root", "slug,target\n/x/a,one.html\nb,n/a\nc,tbd\nd,A/b\ne,A/c\n", site,
+			"x/a one.html 302 | b n/a 302 | c tbd 302 | d https://e.com/A/b 302 | e https://e.com/A/c 302"},
 		{"remarks instead of targets", "old,new,status\n/a,-,410\n/b,n/a,keep\n/c,/1,301\n", site, "a  302 | c https://e.com/1 301"},
 		{"current and proposed", "Proposed URL,Current URL\nhttps://e.com/one,/a\nhttps://f.com/two,/b\n", keep, both},
 		{"old and current", "Current URL,Old Wix URL\nhttps://e.com/one,/a\nhttps://f.com/two,/b\n", keep, both},
@@ -201,6 +202,13 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"original and new", "Original URL,New URL\n/a,https://e.com/one\n/b,https://f.com/two\n", keep, both},
 		{"a current target", "Page,Current redirect,Proposed redirect\n/a,/b,/c\n", site, `line 1: there is no column "slug"…`},
 		{"pages that go", "old,new,action\n/a,/1,301\n/b,,delete\n", site, `a https://e.com/1 301 | line 3: status: "delete"…`},
+		{"a source and a live address", "Redirect source,Live URL\n/a,/1\n", site, "a https://e.com/1 302"},
+		{"a new short link", "Original URL,New short URL\nhttps://e.com/tents,https://e.com/a\n", site, `line 1: there is no column "slug"…`},
+		{"the page that has the link", "Name,Page URL,Target\na,https://e.com/post,/1\n", site, "a https://e.com/1 302"},
+		{"codes of a crawler", "slug,target,response code\na,/1,404\nb,/2,301\n", site, "a https://e.com/1 302 | b https://e.com/2 302"},
+		{"anchors", "slug,target,match\na,/1,plain\n[^x]\\.pdf$,/2,regex\n^b$|^c$,/3,regex\n", site, `a https://e.com/1 302 | [^x]\.pdf$ https://e.com/2 302 | line 4: slug: the expression…`},
+		{"a flag beside a comparison", "source,target,regex,match type\n/a/,/1,false,prefix\n", site, "a/* https://e.com/1 302"},
+		{"a missing group beside a match", "slug,target,match\n^/a/(.*),/$2,regex\n", site, "line 2: target: $2 can't be filled…"},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)

@@ -59,7 +59,7 @@ func isComparisonName(name string) bool {
 	return comparisonNames.Has(sheet.Fold(name)) || regexFlagNames.Has(sheet.Fold(name))
 }
 
-// addComparison finds the column of comparisons. The column for the match is one if it has other words than Turnout's.
+// addComparison finds the columns of comparisons. The column for the match is one if it has other words than Turnout's.
 func (h *header) addComparison(samples []sample) {
 	for i, name := range h.names {
 		isKnown := func(text string) bool {
@@ -67,7 +67,7 @@ func (h *header) addComparison(samples []sample) {
 			return ok
 		}
 		isForeign := func(text string) bool { return isKnown(text) && columnNamed("match").set(link.New(), text) != nil }
-		isFree := h.columns[i] == nil && !h.has("match") && !h.skips(name)
+		isFree := h.columns[i] == nil && !h.hasOwnMatch() && !h.skips(name)
 		if isFree && isComparisonName(name) && samples[i].most(isKnown) || h.indexOf("match") == i && slices.ContainsFunc(samples[i], isForeign) {
 			h.columns[i] = comparisonColumn
 		}
@@ -123,6 +123,8 @@ func isAnchored(slug string) bool {
 var (
 	// omittedSlash matches the start of an expression from a system that leaves out the first slash of a path.
 	omittedSlash = regexp.MustCompile(`^((?:\(\?i\))?\^)([\w-]+(?:[/$(]|\\/|$))`)
+	// notOnlyPath matches an expression that has a host or a query, or is anchored before something other than a slash.
+	notOnlyPath = regexp.MustCompile(`(?:^|[^[\\])\^(?:[^/\\]|\\[^/])|\\\?|:\\?/\\?/`)
 	// groupReference matches what other systems write in a target for a group of an expression.
 	groupReference = regexp.MustCompile(`[$\\]\d|\$\{\d\}|\{R:\d\}`)
 )
@@ -137,16 +139,13 @@ func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	if err != nil {
 		return &link.FieldError{Field: "slug", Problem: err.Error()}
 	}
-	// Some systems include the host or the query.
-	start := strings.TrimLeft(strings.TrimPrefix(x.Expr, "(?i)"), `^\`)
-	if !strings.HasPrefix(start, "/") || strings.Contains(x.Expr, `\?`) || strings.Contains(x.Expr, "://") {
+	if notOnlyPath.MatchString(x.Expr) {
 		const format = "the expression %q must describe only the path, from its first slash, as in ^/blog/(.*)"
 		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(format, entry.Clip(l.Slug))}
 	}
 	l.Match, l.Slug = link.Regex, x.Expr
-	convertGroupReferences(l)
-	if ref := groupReference.FindString(l.Target); ref != "" {
-		return &link.FieldError{Field: "target", Problem: fmt.Sprintf("%s can't be filled; it needs macros, and a group of the expression, which has %d", ref, len(x.Groups))}
+	if err := convertGroupReferences(l); err != nil {
+		return err
 	}
 	r.text.Note(line, l.Slug, "regular expressions became regex links")
 	it.Pattern = entry.ExamplePath(l)
@@ -156,17 +155,19 @@ func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	return nil
 }
 
-// convertGroupReferences replaces references such as $1 in the target of the regex link l with macros, as
-// far as its expression has those groups.
-func convertGroupReferences(l *link.Link) {
+// convertGroupReferences replaces references such as $1 in the target of the regex link l with macros. It
+// fails if the expression lacks one of those groups.
+func convertGroupReferences(l *link.Link) (missing error) {
 	re, err := link.CompileRegex(l.Slug)
-	if err != nil || !l.Macros { // Validation reports the error.
-		return
+	if err != nil || !l.Macros {
+		return nil // Validation reports the error.
 	}
 	l.Target = groupReference.ReplaceAllStringFunc(l.Target, func(ref string) string {
 		if n := int(strings.Trim(ref, `$\{}R:`)[0] - '0'); n > 0 && n <= re.NumSubexp() {
 			return fmt.Sprintf("{+%d}", n)
 		}
+		missing = &link.FieldError{Field: "target", Problem: fmt.Sprintf("%s can't be filled, because the expression has no such group; as text, write $ as %%24", ref)}
 		return ref
 	})
+	return missing
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"turnout/admin/linkfile/entry"
 	"turnout/internal/sheet"
@@ -41,7 +42,7 @@ func (s sample) hasStatuses() bool {
 	return slices.DeleteFunc(slices.Clone(s), hasNoRedirect).most(redirectStatus.MatchString)
 }
 
-var removalWords = sheet.NewWords("delete, deleted, remove, removed, gone, 404")
+var removalWords = sheet.NewWords("delete, deleted, remove, removed, gone")
 
 var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
@@ -49,9 +50,10 @@ var (
 	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
 
-var relativePath = regexp.MustCompile(`^[a-z0-9][\w./%-]*(?:[?#]\S*)?$`)
+var relativePath = regexp.MustCompile(`^\w[\w%-]*[./][\w./%-]*(?:[?#]\S*)?$`)
 
 // isRelativePath reports whether text can be a path without its leading slash, such as shop/tents or tents.html.
+// A single word is not one, because it may be a remark.
 func isRelativePath(text string) bool {
 	first, _, _ := strings.Cut(text, "/")
 	if strings.HasPrefix(first, "http") || !relativePath.MatchString(text) || sheet.IsNullWord(text) {
@@ -60,11 +62,9 @@ func isRelativePath(text string) bool {
 	return !strings.Contains(first, ".") || entry.IsPageName(first)
 }
 
-// hasRelativePaths reports whether most values are relative paths, and not all of those are mere words or dates.
+// hasRelativePaths reports whether most values are relative paths, as opposed to dates or numbers.
 func (s sample) hasRelativePaths() bool {
-	return s.most(isRelativePath) && slices.ContainsFunc(s, func(text string) bool {
-		return isRelativePath(text) && strings.ContainsAny(text, "./") && typicalSlug.MatchString(text)
-	})
+	return s.most(func(text string) bool { return isRelativePath(text) && strings.ContainsFunc(text, unicode.IsLetter) })
 }
 
 // hasSlugs reports whether most values are distinct words or paths.
@@ -228,7 +228,8 @@ func (h *header) addCurrentAndProposed(samples []sample, mapping map[string]stri
 	}
 	for n, current := range at {
 		proposed := at[1-n]
-		isProposed := newWords.Mentioned(h.names[proposed]) || proposedWords.Mentioned(h.names[proposed])
+		name := h.names[proposed]
+		isProposed := proposedWords.Mentioned(name) && !oldWords.Mentioned(name) && !strings.Contains(sheet.Fold(name), "short")
 		if currentWords.Mentioned(h.names[current]) && isProposed && samples[current].isSourceOf(samples[proposed], true) {
 			h.columns[current], h.columns[proposed] = columnNamed("slug"), columnNamed("target")
 		}

@@ -34,7 +34,8 @@ var columnAliases = map[string][]string{
 var lastResortNames = map[string]sheet.Words{
 	"slug": sheet.NewWords(`from, from url, from path, source url, source path, src, old, old url, old path, old link, old slug, old address, old page,
 		legacy url, previous url, request, request url, request path, origin, original, original path, vanity, vanity url, vanity path, short id,
-		short name, bitlink, shortcut, short key, custom alias, custom slug, url slug, url key, permalink, uri, handle, hash, code, url, page url, name, id,
+		short name, shortcut, short key, custom alias, custom slug, url slug, url key, permalink, uri, handle, hash, code, url, name, id,
+		bitlink, page url,
 		alt, alte url, ancienne url, url antigua`),
 	"target": sheet.NewWords(`to url, to path, target path, target link, destination path, destination link, dest, dest url, dst, new, new url, new path,
 		new link, new address, new page, redirect, redirects to, redirect target, redirect path, redirect link, redirection, location, long, full url,
@@ -50,13 +51,12 @@ var (
 		nova, novo, nuovo, nuova, destinazione, nieuw, nieuwe, ny, nowy, yeni, новый`)
 	// currentWords name the old address only if another column has the new one.
 	currentWords  = sheet.NewWords("current, existing, original, broken, live")
-	proposedWords = sheet.NewWords("proposed, suggested, recommended, redirect")
+	proposedWords = sheet.NewWords("proposed, suggested, recommended, new, target, destination")
 )
 
 // vagueStatusNames lists the names of columns that hold the status only if their values are statuses.
 var vagueStatusNames = sheet.NewWords(`type, kind, action, http, http status code, redirect, redirect code, redirect status, redirect status code,
-	redirect style, redirection type, response, response code, expected status, header, target status code,
-	typ, tipo, code http, código, codice, kod, код`)
+	redirect style, redirection type, response, response code, expected status, header, typ, tipo, code http, código, codice, kod, код`)
 
 // suggestedFields maps column names to the link fields that they might correspond to. The match is
 // uncertain: a campaign, for example, can be a tag or a UTM parameter. These columns are therefore

@@ -28,7 +28,9 @@ func (r *tableDecoder) readHint(h *rowHints, i int, text string, line int) bool 
 	var known, permanent bool
 	switch col := r.columns[i]; col {
 	case comparisonColumn:
-		h.comparison, known = parseComparison(r.Names[i], text)
+		var how comparison
+		how, known = parseComparison(r.Names[i], text)
+		h.comparison = max(h.comparison, how) // The table may have both kinds of column.
 	case permanentColumn:
 		if permanent, known = parseFlag(text); permanent {
 			h.permanence = 301
@@ -38,7 +40,7 @@ func (r *tableDecoder) readHint(h *rowHints, i int, text string, line int) bool 
 	default:
 		if col.name == "status" {
 			h.stays = h.stays || saysPageStays(text)
-			h.hasCode = h.hasCode || strings.ContainsAny(text, "34")
+			h.hasCode = h.hasCode || strings.ContainsAny(text, "34") || strings.EqualFold(text, "permanent") || strings.EqualFold(text, "temporary")
 		}
 		return false
 	}
@@ -56,8 +58,6 @@ func (r *tableDecoder) cleanTarget(l *link.Link, stays bool, line int) {
 	case r.fromRoot && isRelativePath(l.Target) && !sheet.IsAddress(l.Slug):
 		r.text.Note(line, l.Slug, "targets without a leading slash were read as paths from the root of the site, like their slugs")
 		l.Target = "/" + l.Target
-	case l.Match == link.Regex && r.Table != nil && !r.hasMacros:
-		convertGroupReferences(l)
 	}
 }
 
@@ -131,6 +131,9 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 		rowErr = errors.Join(statusErr, rowErr)
 	}
 	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
+	if rowErr == nil && l.Match == link.Regex && r.Table != nil && !r.hasMacros && strings.Contains(l.Slug, "(") {
+		rowErr = convertGroupReferences(l)
+	}
 	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
 		rowErr = r.convertSlug(&it, hints.comparison, &explicit, line)
 		if l.Match != link.Regex && r.Table != nil {
