@@ -1,6 +1,7 @@
 package costfiles
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -81,8 +82,27 @@ func statesLongerPeriods(title string) bool {
 	return len(words) > 0 && periodStems.In(words[0])
 }
 
-// findDateOrder sets the order of day and month, as far as the options or the dates determine it,
-// and the order to suggest otherwise.
+const fullDate = `(\d{4}-\d\d-\d\d|\d\d?[/.-]\d\d?[/.-]\d{4}|\pL+ \d\d?, \d{4})`
+
+// dateRange matches a period such as "2026-03-01 to 2026-03-31". A date that stands alone may be that of the export.
+var dateRange = regexp.MustCompile(fullDate + ` (?:to|-|–) ` + fullDate)
+
+// inStatedPeriod reports whether the titles state exactly one period, unambiguously, and the sorted days lie within it.
+func (f *File) inStatedPeriod(days []time.Time) bool {
+	ranges := dateRange.FindAllStringSubmatch(strings.Join(f.table.Titles(), "\n"), 2)
+	if len(ranges) != 1 || len(days) == 0 {
+		return false
+	}
+	// The titles may be in another order, because a spreadsheet reformats only the cells that are dates.
+	from, to := ranges[0][1], ranges[0][2]
+	order := sheet.OrderOf(from) | sheet.OrderOf(to)
+	first, firstErr := sheet.ParseDay(from, order)
+	last, lastErr := sheet.ParseDay(to, order)
+	return firstErr == nil && lastErr == nil && !days[0].Before(first) && !days[len(days)-1].After(last)
+}
+
+// findDateOrder sets the order of day and month, as far as the options, the dates or the period in
+// the titles determine it, and the order to suggest otherwise.
 func (f *File) findDateOrder() {
 	witnesses := map[sheet.DateOrder]int{}
 	for _, value := range f.day.Values {
@@ -97,7 +117,7 @@ func (f *File) findDateOrder() {
 			if f.opts.Dates == orderNames[order] {
 				f.dateOrder = order
 			}
-		case f.day.Order == 0 && isFuture(swapped) && !isFuture(days):
+		case f.day.Order == 0 && !isFuture(days) && (isFuture(swapped) || f.inStatedPeriod(days) && !f.inStatedPeriod(swapped)):
 			f.dateOrder = order
 		case f.day.Order&otherOrder(order) != 0 && witnesses[otherOrder(order)] <= 1 && witnesses[order] > 2:
 			f.dateOrder, f.strayOrder = order, otherOrder(order)
