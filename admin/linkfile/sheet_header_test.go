@@ -256,3 +256,13 @@ https://e.com/old/e,/e,
 6 note: slugs were cleaned up…
 `, site}.run(t, linkfile.CSV)
 }
+
+func TestOnlyUnusedAddressesAreSuggestedAsTargets(t *testing.T) {
+	r := open(t, linkfile.CSV, "slug,Picture\na,https://e.com/a.jpg\n", linkfile.Options{Absent: "keep"})
+	if _, err := r.Next(); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(r.Notices()), "column=target=picture"; !strings.Contains(got, want) {
+		t.Errorf("the notices are %s, want one with %q", got, want)
+	}
+}

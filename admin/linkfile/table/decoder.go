@@ -160,7 +160,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 		return err
 	}
 	if len(unknown) > 0 {
-		r.text.Advise(line, "", h.addSuggestions(advice.Newf("unknown columns were skipped: %s", strings.Join(unknown, ", ")).WithCode(advice.SkippedColumns)))
+		r.text.Advise(line, "", h.addSuggestions(advice.Newf("unknown columns were skipped: %s", strings.Join(unknown, ", ")).WithCode(advice.SkippedColumns), r.samples))
 	}
 	if h.isShlinkExport() {
 		r.query = link.QueryOverride

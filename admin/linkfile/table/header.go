@@ -207,12 +207,15 @@ func (h *header) unknown() (names []string, err error) {
 }
 
 // addSuggestions extends and returns the notice about unknown columns. It adds a hint for each
-// unknown column that is listed in suggestedFields.
-func (h *header) addSuggestions(notice *advice.Message) *advice.Message {
-	suggested := map[string]bool{}
+// unknown column that is listed in suggestedFields, or that has the only unused addresses in samples, which may be nil.
+func (h *header) addSuggestions(notice *advice.Message, samples []sample) *advice.Message {
+	suggested, addresses := map[string]bool{}, h.findUnused(samples, sample.hasAddresses)
 	for i, name := range h.names {
 		word := sheet.NormalizeName(name)
 		field := suggestedFields[word]
+		if field == "" && len(addresses) == 1 && addresses[0] == i {
+			field = "target"
+		}
 		if h.columns[i] != nil || h.skips(name) || field == "" || h.has(field) || suggested[field] {
 			continue
 		}
