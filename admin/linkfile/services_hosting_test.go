@@ -232,3 +232,10 @@ func TestNextJSLocales(t *testing.T) {
 		tt.run(t, linkfile.NextJS)
 	}
 }
+
+func TestCommentsInEntriesAreSkipped(t *testing.T) {
+	const file = `{"hosting": {"redirects": [{"//": "Old", "_why": "Print", "source": "/a", "destination": "https://e.com/"}]}}`
+	if it, err := open(t, linkfile.Firebase, file, linkfile.Options{}).Next(); err != nil || it.Err != nil {
+		t.Errorf("the file gives the error %v, and its entry %v", err, it.Err)
+	}
+}

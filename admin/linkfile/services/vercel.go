@@ -113,8 +113,11 @@ func listEntries(config *scriptValue) ([]configEntry[*scriptValue], error) {
 	return entries, nil
 }
 
+// commentKey matches the properties that people use as comments, which JSON lacks.
+var commentKey = regexp.MustCompile(`(?i)^(?:[_#]|//|\$?comments?$|description$|notes?$)`)
+
 // checkEntry returns an error unless v is an object with a destination, whose properties are all
-// literals with one of the given names.
+// literals with one of the given names, or comments.
 func checkEntry(v *scriptValue, names ...string) error {
 	if !v.isLiteral() {
 		return errors.New("the entry is computed by code, which isn't run; write it out, or import the list as JSON")
@@ -123,7 +126,7 @@ func checkEntry(v *scriptValue, names ...string) error {
 		return errors.New(`want an object like {"source": "/old", "destination": "https://example.com/new"}`)
 	}
 	for _, item := range v.items {
-		if !slices.Contains(names, item.key) {
+		if !slices.Contains(names, item.key) && !commentKey.MatchString(item.key) {
 			return fmt.Errorf("the property %q isn't supported, want %s", entry.Clip(item.key), strings.Join(names, ", "))
 		}
 	}
