@@ -124,7 +124,7 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"paths in another script", "old_path,new_path\n/a,/\n/b,/é\n", linkfile.Options{Scheme: "https", Defaults: entry.Defaults{Domain: "e.com"}},
 			"a https://e.com/ 302 | b https://e.com/%C3%A9 302"},
 		{"a named segment", "slug,target\nposts/{id},https://e.com/{id}\n", keep, "(?i)^/posts/([^/]+)/?$ https://e.com/{+1} 302"},
-		{"a segment that the target doesn't use", "slug,target\nposts/{id},https://e.com/\n", keep, "line 2: slug: {id} is another system's placeholder…"},
+		{"a segment that the target doesn't use", "slug,target\nposts/{id},https://e.com/\n", keep, "(?i)^/posts/([^/]+)/?$ https://e.com/ 302"},
 		{"a name that the slug doesn't have", "slug,target\nposts/{id},https://e.com/{slug}-{id}\n", keep, "line 2: target: {slug} is another system's placeholder…"},
 		{"stars that stay in the target", "slug,target\n/*/feed,https://e.com/*/rss\n", keep, "line 2: target: * is…"},
 		{"a name within a word", "slug,target\n/p/:a/:id,https://e.com/:a/v:id\n", keep, "line 2: target: :id is…"},
@@ -209,6 +209,8 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"anchors", "slug,target,match\na,/1,plain\n[^x]\\.pdf$,/2,regex\n^b$|^c$,/3,regex\n", site, `a https://e.com/1 302 | [^x]\.pdf$ https://e.com/2 302 | line 4: slug: the expression…`},
 		{"a flag beside a comparison", "source,target,regex,match type\n/a/,/1,false,prefix\n", site, "a/* https://e.com/1 302"},
 		{"a missing group beside a match", "slug,target,match\n^/a/(.*),/$2,regex\n", site, "line 2: target: $2 can't be filled…"},
+		{"segments that the target doesn't use", "slug,target\n/feed/:path*,/\n", site, "(?i)^/feed(?:/(.*))?/?$ https://e.com/ 302"},
+		{"an address and its alias", "address,alias\n/one.html,a\n", site, "a https://e.com/one.html 302"},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)
@@ -227,6 +229,7 @@ https://bit.ly/a,https://f.com/4
 e.com/b,/5
 blog.e.com/b,/6
 go.dev/b,https://f.com/7
+https://e.net/c,https://e.com/8
 `, `
 2 www.e.com a -> https://f.com/1
 3 e.com a -> https://f.com/2
@@ -235,6 +238,7 @@ go.dev/b,https://f.com/7
 6 e.com b -> https://e.com/5
 7 refused: slug: "blog.e.com/b" has another domain than www.e.com…
 8 www.e.com go.dev/b -> https://f.com/7
+9 e.net c -> https://e.com/8
 2 note: slugs were cleaned up…
 3 note: addresses on other hosts of the site became links on those hosts, not on www.e.com…
 `, linkfile.Options{Scheme: "https", Absent: "keep", Defaults: entry.Defaults{Domain: "www.e.com"}}}.run(t, linkfile.CSV)
@@ -264,5 +268,31 @@ func TestOnlyUnusedAddressesAreSuggestedAsTargets(t *testing.T) {
 	}
 	if got, want := fmt.Sprint(r.Notices()), "column=target=picture"; !strings.Contains(got, want) {
 		t.Errorf("the notices are %s, want one with %q", got, want)
+	}
+}
+
+func TestOnlyTheRowWithABadQueryIsRejected(t *testing.T) {
+	site := linkfile.Options{Absent: "keep", Scheme: "https", Defaults: entry.Defaults{Domain: "e.com"}}
+	const head = "old,new,status\n/p?id=1,/1,301\n/a/*,/2,301\n/b/,/3,301\n/c-*,/4,301\n"
+	for row, want := range map[string]string{
+		"/p?id=2,/x,302":          "line 2 for the same path has another status",
+		"/p?id=1,/x,301":          "an earlier row has the same address",
+		"/p?id=2,ftp://x,301":     "target:",
+		"/p?id=2,,410":            "a row with a query becomes a rule",
+		"/p?id=2,/p?a=&id=2,301":  "it redirects to itself",
+		"/p?id=:id,/x/:id,301":    "slug:",
+		"deal?utm_source=a,/,301": "slug:",
+		"/a/x?id=2,/x,301":        "visitors without this query would no longer reach line 3",
+		"/b?id=2,/x,301":          "visitors without this query would no longer reach line 4",
+		"/c-d?id=2,/x,301":        "visitors without this query would no longer reach line 5",
+	} {
+		want = describeLinks(t, head, site) + " | line 6: " + want
+		if got := describeLinks(t, head+row+"\n", site); !strings.HasPrefix(got, want) {
+			t.Errorf("%s:\n got %s\nwant %s…", row, got, want)
+		}
+	}
+	long := head + strings.Repeat("/p,/x,301\n", 20_000)
+	if got, want := describeLinks(t, long, site), "line 2: an old address can have a query only in a table of up to"; !strings.HasPrefix(got, want) {
+		t.Errorf("a long table gives %.100s, want %s…", got, want)
 	}
 }

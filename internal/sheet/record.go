@@ -128,6 +128,9 @@ func (c *Record) dropCR() {
 // Len returns the number of cells.
 func (c *Record) Len() int { return len(c.ends) }
 
+// Size returns the number of bytes in the cells.
+func (c *Record) Size() int { return len(c.buf) }
+
 func (c *Record) cell(i int) string {
 	if c.shared != "" {
 		return c.shared[c.start(i):c.ends[i]]

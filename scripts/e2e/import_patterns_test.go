@@ -41,3 +41,20 @@ func TestPatternsInTables(t *testing.T) {
 		}
 	}
 }
+
+func TestQueriesInTables(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	const route = "/v1/import?domain=127.0.0.1&scheme=https&strict=true"
+	n.call(200, "POST", route, "old,new\n/p?id=1,/one\n/p,/all\n/p?id=1&lang=de,/eins\n/?p=a+b,/post\n/q,/kept\n")
+	n.call(200, "POST", route, "old,new\n/p?id=1,/uno\n/p?id=2,/two\n/q?x=,/empty\n")
+	for path, want := range map[string]string{
+		"/p?id=1": "/uno", "/p?lang=de&id=1": "/eins", "/p?id=2&utm_source=a": "/two", "/p?id=3": "/all", "/p": "/all",
+		"/?p=a%20b": "/post", "/?p=c": "",
+		"/q?x=": "/empty", "/q": "/kept",
+	} {
+		if got := strings.TrimPrefix(n.follow(path).Header.Get("Location"), "https://127.0.0.1"); got != want {
+			t.Errorf("%s leads to %q, want %q", path, got, want)
+		}
+	}
+}

@@ -58,14 +58,18 @@ func CleanSlug(l *link.Link, hasDomain bool) error {
 }
 
 // useRelatedHost changes the domain of l if its slug is a URL on another host of the same site, such
-// as blog.example.com for example.com, and reports whether it did. A target that is a path could belong
-// to either host, so the hosts may then differ only by "www.".
+// as blog.example.com for example.com, or on a domain that redirects to that of l. It reports whether it
+// did. A target that is a path could belong to either host, so the hosts may then differ only by "www.".
 func useRelatedHost(l *link.Link) bool {
 	if l.Match == link.Regex || IsPlainSlug(l.Slug) {
 		return false
 	}
 	host, _, ok := splitURL(Trim(l.Slug))
-	if !ok || strings.EqualFold(host, l.Domain) || !isSameSite(host, l.Domain) {
+	if !ok || strings.EqualFold(host, l.Domain) {
+		return false
+	}
+	to, _, _ := SplitWebURL(l.Target)
+	if isAlias := strings.Contains(l.Slug, "://") && EqualButWWW(to, l.Domain); !isAlias && !isSameSite(host, l.Domain) {
 		return false
 	}
 	if strings.HasPrefix(l.Target, "/") && !EqualButWWW(strings.ToLower(host), l.Domain) {

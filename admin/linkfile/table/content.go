@@ -149,13 +149,13 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 	}
 	h.addOriginalAsSlug(mapping)
 	h.addCurrentAndProposed(samples, mapping)
-	// "URL" and "Link" can be either end of a redirect.
+	// "URL", "Link" and "Address" can be either end of a redirect.
 	for i, c := range h.columns {
 		switch name := sheet.Fold(h.names[i]); {
 		case c == nil || mapping[c.name] != "":
 		case name == "url" && !h.has("slug") && find("target") >= 0:
 			h.columns[i] = nil
-		case name == "link" && !h.has("target") && samples[i].hasAddresses():
+		case (name == "link" || name == "address") && !h.has("target") && samples[i].hasAddresses():
 			slug := slices.IndexFunc(h.columns, func(other *column) bool { return other != nil && other != c && other.name == "slug" })
 			if _, oneHost := samples[i].host(); slug < 0 && !oneHost {
 				slug = find("slug")

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"io"
 	"slices"
 	"strings"
@@ -28,6 +29,10 @@ type tableDecoder struct {
 	hasMacros  bool           // the table has a column for macros, so its targets are written for Turnout
 	fromRoot   bool           // the targets are paths without their leading slash
 	query      link.QueryMode // for rows that don't specify one
+
+	ahead     []row // rows that have been read, but not returned yet
+	aheadErr  error // the error that follows them
+	bytesRead int
 }
 
 // NewCSVDecoder returns a decoder for the links of the CSV file t.
@@ -52,7 +57,7 @@ func DecodeRow(names, cells []string, o entry.Options, t *entry.Text, line int) 
 		return entry.Item{}
 	}
 	c := sheet.NewRecord(cells)
-	return r.decodeRow(c, line, c.Hash())
+	return r.decodeRow(c, line, c.Hash()).Item
 }
 
 // readHeader reads up to and including the header row, and reports the mapping of its columns.
@@ -199,12 +204,31 @@ func (r *tableDecoder) Next() (entry.Item, error) {
 		if err := r.readHeader(); err != nil {
 			return entry.Item{}, err
 		}
+		if !r.hasMatch {
+			r.readAhead()
+		}
 	}
+	next, err := row{}, r.aheadErr
+	if len(r.ahead) > 0 {
+		next, err = r.ahead[0], nil
+		r.ahead[0], r.ahead = row{}, r.ahead[1:]
+	} else if err == nil {
+		next, err = r.nextRow()
+	}
+	if next.query != "" {
+		return entry.Item{Line: next.Line, Slug: next.Slug, Err: cmp.Or(r.aheadErr, errLongTable)}, nil
+	}
+	return next.Item, err
+}
+
+// nextRow reads the next row that isn't skipped.
+func (r *tableDecoder) nextRow() (row, error) {
 	for {
 		c, line, hash, err := r.NextRecord()
 		if err != nil {
-			return entry.Item{}, err
+			return row{}, err
 		}
+		r.bytesRead += c.Size()
 		if r.isTotal(c) {
 			r.text.Note(line, "", "total rows were skipped")
 			continue
@@ -218,7 +242,9 @@ func (r *tableDecoder) Next() (entry.Item, error) {
 			r.text.Note(line, it.Slug, "rows whose old and new address are the same were skipped")
 			continue
 		}
-		it.Line = line
+		if it.Line = line; it.Link != nil && c.Separator == 0 {
+			r.bytesRead += len(it.Link.Target) // It may come from a hyperlink.
+		}
 		return it, nil
 	}
 }

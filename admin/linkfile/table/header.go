@@ -39,7 +39,7 @@ var lastResortNames = map[string]sheet.Words{
 		alt, alte url, ancienne url, url antigua`),
 	"target": sheet.NewWords(`to url, to path, target path, target link, destination path, destination link, dest, dest url, dst, new, new url, new path,
 		new link, new address, new page, redirect, redirects to, redirect target, redirect path, redirect link, redirection, location, long, full url,
-		final url, original link, affiliate url, affiliate link, landing page, landing page url, href, link,
+		final url, original link, affiliate url, affiliate link, landing page, landing page url, href, link, address,
 		neu, neue url, nouvelle url, url nueva, ziel, destino, destinazione, cible`),
 }
 

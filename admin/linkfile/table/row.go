@@ -61,9 +61,9 @@ func (r *tableDecoder) cleanTarget(l *link.Link, stays bool, line int) {
 	}
 }
 
-func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.Item {
+func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) row {
 	if err := c.Check(); err != nil {
-		return entry.Item{Err: err}
+		return row{Item: entry.Item{Err: err}}
 	}
 	l := link.New()
 	l.Query = r.query
@@ -130,26 +130,37 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) entry.I
 	} else if statusErr != nil {
 		rowErr = errors.Join(statusErr, rowErr)
 	}
-	it := entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}
-	if rowErr == nil && l.Match == link.Regex && r.Table != nil && !r.hasMacros && strings.Contains(l.Slug, "(") {
-		rowErr = convertGroupReferences(l)
-	}
-	if rowErr == nil && !r.hasMatch && !explicit.LiteralSlug {
-		rowErr = r.convertSlug(&it, hints.comparison, &explicit, line)
-		if l.Match != link.Regex && r.Table != nil {
-			l.Priority = 0 // Other systems give every row one.
-		}
-	}
+	it := row{Item: entry.Item{Link: l, KeepStored: r.keepStored, Row: hash}}
 	if rowErr == nil {
-		rowErr = r.o.Complete(&it, explicit, r.text, line)
+		rowErr = r.completeRow(&it, hints.comparison, explicit, line)
 	}
 	if rowErr != nil {
-		return entry.Item{Slug: l.Slug, Err: rowErr}
+		return row{Item: entry.Item{Slug: l.Slug, Err: rowErr}}
 	}
 	if it.Pattern == "" {
 		noteMacros(l, r.text, line)
 	}
 	return it
+}
+
+// completeRow converts what the link of it has in other systems' syntax, and applies the options.
+func (r *tableDecoder) completeRow(it *row, how comparison, explicit entry.Explicit, line int) (err error) {
+	l, isTable := it.Link, r.Table != nil
+	if l.Match == link.Regex && isTable && !r.hasMacros && strings.Contains(l.Slug, "(") {
+		err = convertGroupReferences(l)
+	}
+	if !r.hasMatch && !explicit.LiteralSlug {
+		if isTable && how == asWritten {
+			it.query = cutQuery(l)
+		}
+		if err = r.convertSlug(&it.Item, how, &explicit, line); isTable && l.Match != link.Regex {
+			l.Priority = 0 // Other systems give every row one.
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return r.o.Complete(&it.Item, explicit, r.text, line)
 }
 
 // extendNote handles a row with too many cells. If the last column is a note that follows a valid status, the

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"turnout/admin/linkfile/entry"
+	"turnout/internal/sheet"
 	"turnout/raftstore/link"
 )
 
@@ -19,6 +20,8 @@ var (
 	placeholder = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\(\.[*+]\)|\B\*[A-Za-z][\w-]*$|\.?\*+`)
 	// reference matches what they write in a target for that part.
 	reference = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\$(?:\d\b|\{\d\})|\B\*$`)
+	// namedSegment matches a whole segment such as :id.
+	namedSegment = regexp.MustCompile(`/:[A-Za-z]\w*[*+]?(?:/|$)`)
 	// foreignSyntax matches the placeholders that are never meant as text: a segment such as {id}, and a
 	// named group of a regular expression.
 	foreignSyntax = regexp.MustCompile(`/\{\w+\}(?:/|$)|\(\?P?<\w+>[^)]*\)`)
@@ -128,6 +131,7 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	if strings.HasPrefix(foreign, "(") {
 		return placeholderError("slug", foreign)
 	}
+	hasSegment := foreign != "" || sheet.IsAddress(l.Slug) && namedSegment.MatchString(l.Slug)
 	isPath := strings.Contains(l.Slug, "/")
 	if _, path, isURL := entry.SplitWebURL(l.Slug); isURL {
 		isPath = strings.Count(path, "/") > 1 || strings.Contains(path, "-*")
@@ -141,8 +145,8 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	target, unknown := p.convertTarget(l.Target)
 	isUsed := target != l.Target
 	// Lists of broken links have addresses such as /blog/[slug], so a name is a placeholder only if the
-	// target uses one. A star in a short link such as 5* is text.
-	isPattern := isUsed || isPath && len(p.placeholders) > 0 && !slices.ContainsFunc(p.placeholders, hasName)
+	// target uses one, or in /{id} and /:id. A star in a short link such as 5* is text.
+	isPattern := isUsed || len(p.placeholders) > 0 && (isPath && !slices.ContainsFunc(p.placeholders, hasName) || hasSegment)
 	// "/(a|b)/.*" is a regular expression, and the dot in "/index.*" may or may not be text.
 	isClear := len(p.placeholders) <= maxPlaceholders && !strings.ContainsAny(strings.Join(p.texts, ""), `^$\|()[]{}`) &&
 		(p.isPrefix() || !slices.Contains(p.placeholders, ".*"))
