@@ -239,3 +239,26 @@ func TestCommentsInEntriesAreSkipped(t *testing.T) {
 		t.Errorf("the file gives the error %v, and its entry %v", err, it.Err)
 	}
 }
+
+func TestStringConstantsInNextJS(t *testing.T) {
+	for _, tt := range []struct{ declaration, destination, want string }{
+		{"const SITE = 'https://f.com/';", "SITE", "https://f.com/"},
+		{"const SITE: string = 'https://f.com'", "`${SITE}/b`", "https://f.com/b"},
+		{"const SITE = 'https://f.com' + path;", "SITE", ""},
+		{"const SITE = 'https://f.com';", "SITE + path", ""},
+		{"const SITE = 'https://f.com';", "`${SITE}/${path}`", ""},
+		{"let SITE = 'https://f.com';", "SITE", ""},
+		{"const SITE = host; { const SITE = 'https://f.com'; }", "SITE", ""},
+	} {
+		file := tt.declaration + "\nexport default { redirects: () => [{ source: '/a', destination: " + tt.destination + ", permanent: true }] }"
+		r, got := open(t, linkfile.NextJS, file, linkfile.Options{}), ""
+		for it, err := r.Next(); err == nil; it, err = r.Next() {
+			if it.Link != nil {
+				got = it.Link.Target
+			}
+		}
+		if got != tt.want {
+			t.Errorf("%s\nleads to %q, want %q", file, got, tt.want)
+		}
+	}
+}

@@ -45,6 +45,7 @@ func (d *routeDecoder) loadScript(text string) ([]configEntry[*scriptValue], err
 	if err != nil {
 		return nil, err
 	}
+	inlineConstants(tokens)
 	var list *scriptValue
 	var i18n []int // indexes of the tokens that start an i18n property
 	mention := -1  // index of the first token that names the redirects
