@@ -25,6 +25,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -150,6 +151,8 @@ type Importer struct {
 	// pendingSettings holds each domain's settings until a valid link is read for that domain.
 	pendingSettings map[string]linkfile.Item
 	regexCapacity   map[string]int // number of regex links that each domain can still accept
+
+	expressions map[string][]*regexp.Regexp // results of storedExpressions, by domain
 }
 
 // New prepares an import, which is canceled when ctx is done. For a merge, New starts a change in
@@ -281,6 +284,9 @@ func (in *Importer) readItems(r *linkfile.Reader) error {
 func (in *Importer) processItem(it linkfile.Item) error {
 	if it.Err == nil {
 		it.Err = in.validate(&it)
+	}
+	if it.Err == nil && it.OnlyQueries {
+		it.Err = in.checkOtherVisitors(it.Link)
 	}
 	if it.Err != nil {
 		in.reject(it, it.Err)

@@ -214,17 +214,22 @@ func (in *Importer) completeTally() error {
 	return in.awaitBatch()
 }
 
-// isTakenByPath reports whether an exact or prefix link, in the file or in the store, takes
-// precedence over the suspect for its address.
-func (in *Importer) isTakenByPath(s *suspect) (bool, error) {
-	slug := cmp.Or(s.path[1:], link.RootSlug)
-	keys := []link.Key{{Slug: slug}, {Slug: strings.TrimSuffix(slug, "/")}} // in the order of a lookup
+// lookupKeys returns the keys of the exact and prefix links that match path, in the order of a lookup and without a domain.
+func lookupKeys(path string) []link.Key {
+	slug := cmp.Or(path[1:], link.RootSlug)
+	keys := []link.Key{{Slug: slug}, {Slug: strings.TrimSuffix(slug, "/")}}
 	for n := len(slug); n > 1; n-- {
 		if slug[n-1] == '/' {
 			keys = append(keys, link.Key{Match: link.Prefix, Slug: slug[:n] + "*"})
 		}
 	}
-	keys = append(keys, link.Key{Match: link.Prefix, Slug: catchAllSlug})
+	return append(keys, link.Key{Match: link.Prefix, Slug: catchAllSlug})
+}
+
+// isTakenByPath reports whether an exact or prefix link, in the file or in the store, takes
+// precedence over the suspect for its address.
+func (in *Importer) isTakenByPath(s *suspect) (bool, error) {
+	keys := lookupKeys(s.path)
 	for _, domain := range []string{s.host, s.link.Domain} {
 		for _, k := range keys {
 			k.Domain = domain

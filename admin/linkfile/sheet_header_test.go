@@ -211,6 +211,10 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"a missing group beside a match", "slug,target,match\n^/a/(.*),/$2,regex\n", site, "line 2: target: $2 can't be filled…"},
 		{"segments that the target doesn't use", "slug,target\n/feed/:path*,/\n", site, "(?i)^/feed(?:/(.*))?/?$ https://e.com/ 302"},
 		{"an address and its alias", "address,alias\n/one.html,a\n", site, "a https://e.com/one.html 302"},
+		{"two stars", "slug,target\n/a/**,/b/**\n", site, "a/* https://e.com/b/{+path} 302"},
+		{"a leading group and a host", "slug,target,regex\n(.*)/amp,/$1,1\ne.com/(.*),/,1\n", site, "^/(.*)/amp https://e.com/{+1} 302 | line 3: slug: the expression…"},
+		{"a price beside a macro", "slug,target,match\n^/a/(.*),/{1}?p=$5,regex\n", site, "^/a/(.*) https://e.com/{1}?p=$5 302"},
+		{"the host of a shortener", "Short URL,Long URL\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)
@@ -283,6 +287,8 @@ func TestOnlyTheRowWithABadQueryIsRejected(t *testing.T) {
 		"/p?id=:id,/x/:id,301":    "slug:",
 		"deal?utm_source=a,/,301": "slug:",
 		"/a/x?id=2,/x,301":        "visitors without this query would no longer reach line 3",
+		"/a?id=2,/x,301":          "visitors without this query would no longer reach line 3",
+		"/p?id=%E9,/x,301":        `the query "id=%E9" isn't in UTF-8`,
 		"/b?id=2,/x,301":          "visitors without this query would no longer reach line 4",
 		"/c-d?id=2,/x,301":        "visitors without this query would no longer reach line 5",
 	} {

@@ -58,3 +58,17 @@ func TestQueriesInTables(t *testing.T) {
 		}
 	}
 }
+
+func TestQueriesInTablesHideNoStoredLink(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	const route = "/v1/import?domain=127.0.0.1&scheme=https"
+	n.call(200, "PATCH", "/v1/settings", `{"default_target":"https://shop.example/"}`)
+	n.call(201, "PUT", "/v1/links/any", `{"target":"https://shop.example/any"}`)
+	n.call(200, "POST", route, "old,new\n/a,/1\n/blog/*,/2\n/c-*,/3\n")
+	for _, path := range []string{"/", "/any", "/A/", "/blog", "/blog/x", "/c-d"} {
+		if got, want := string(n.call(200, "POST", route, "old,new\n"+path+"?id=1,/x\n")), "add a row for "+path+" itself"; !strings.Contains(got, want) {
+			t.Errorf("the import responds with %s, want %q", got, want)
+		}
+	}
+}

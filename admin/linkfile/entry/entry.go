@@ -29,6 +29,10 @@ type Item struct {
 	// The item must be rejected if another link takes precedence for that path.
 	Pattern string
 
+	// OnlyQueries is set if Link has only rules that were made from a table's queries. The item must be
+	// rejected if it would take the other visitors of its path from a stored link.
+	OnlyQueries bool
+
 	// Merged holds the other entries that became rules of Link. They share its fate.
 	Merged []Item
 

@@ -152,6 +152,7 @@ func (o *Options) DefaultDomain() string { return cmp.Or(o.Domain, link.AnyDomai
 type Explicit struct {
 	Domain, Status bool
 	LiteralSlug    bool // the slug must not be passed through CleanSlug
+	ShortLink      bool // the slug is a short link, whose host may be that of a shortening service
 	Located        bool // LocateLink has been called
 }
 
@@ -223,7 +224,7 @@ func (o *Options) LocateLink(l *link.Link, explicit Explicit, t *Text, line int)
 	}
 	if !explicit.LiteralSlug {
 		before := l.Slug
-		if !explicit.Domain && o.Domain != "" && useRelatedHost(l) {
+		if !explicit.Domain && o.Domain != "" && useRelatedHost(l, explicit) {
 			t.Note(line, Clip(before), "addresses on other hosts of the site became links on those hosts, not on %s", o.Domain)
 		}
 		if err := CleanSlug(l, explicit.Domain || o.Domain != ""); err != nil {

@@ -41,7 +41,7 @@ func CleanSlug(l *link.Link, hasDomain bool) error {
 		if i == 0 {
 			problem = fmt.Sprintf("%q starts with %q, but no path does; remove it", Clip(slug), slug[i])
 		} else if slug[i] == '#' {
-			problem = fmt.Sprintf("%q has a part after #, which browsers don't send; write %s", Clip(slug), Clip(slug[:i]))
+			problem = fmt.Sprintf("%q has a part after #, which browsers don't send; remove the row, or write %s to redirect that whole page", Clip(slug), Clip(slug[:i]))
 		}
 		return &link.FieldError{Field: "slug", Problem: problem}
 	}
@@ -60,7 +60,7 @@ func CleanSlug(l *link.Link, hasDomain bool) error {
 // useRelatedHost changes the domain of l if its slug is a URL on another host of the same site, such
 // as blog.example.com for example.com, or on a domain that redirects to that of l. It reports whether it
 // did. A target that is a path could belong to either host, so the hosts may then differ only by "www.".
-func useRelatedHost(l *link.Link) bool {
+func useRelatedHost(l *link.Link, explicit Explicit) bool {
 	if l.Match == link.Regex || IsPlainSlug(l.Slug) {
 		return false
 	}
@@ -69,7 +69,7 @@ func useRelatedHost(l *link.Link) bool {
 		return false
 	}
 	to, _, _ := SplitWebURL(l.Target)
-	if isAlias := strings.Contains(l.Slug, "://") && EqualButWWW(to, l.Domain); !isAlias && !isSameSite(host, l.Domain) {
+	if isAlias := !explicit.ShortLink && strings.Contains(l.Slug, "://") && EqualButWWW(to, l.Domain); !isAlias && !isSameSite(host, l.Domain) {
 		return false
 	}
 	if strings.HasPrefix(l.Target, "/") && !EqualButWWW(strings.ToLower(host), l.Domain) {

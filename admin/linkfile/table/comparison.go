@@ -124,15 +124,21 @@ var (
 	// omittedSlash matches the start of an expression from a system that leaves out the first slash of a path.
 	omittedSlash = regexp.MustCompile(`^((?:\(\?i\))?\^)([\w-]+(?:[/$(]|\\/|$))`)
 	// notOnlyPath matches an expression that has a host or a query, or is anchored before something other than a slash.
-	notOnlyPath = regexp.MustCompile(`(?:^|[^[\\])\^(?:[^/\\]|\\[^/])|\\\?|:\\?/\\?/`)
+	notOnlyPath     = regexp.MustCompile(`(?:^|[^[\\])\^(?:[^/\\]|\\[^/])|\\\?|:\\?/\\?/|^[\w\\.-]+\.[a-z]+\\?/`)
+	leadingWildcard = regexp.MustCompile(`^\^?\(\.[*+]\??\)`)
 	// groupReference matches what other systems write in a target for a group of an expression.
 	groupReference = regexp.MustCompile(`[$\\]\d|\$\{\d\}|\{R:\d\}`)
+	groupMacro     = regexp.MustCompile(`[^$]\{\+?\d\}`)
 )
 
 // convertRegex handles a slug that is a PCRE expression.
 func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	l := it.Link
-	x, err := pcre.Parse(omittedSlash.ReplaceAllString(l.Slug, "$1/$2"), false)
+	expr := omittedSlash.ReplaceAllString(l.Slug, "$1/$2")
+	if leadingWildcard.MatchString(expr) && strings.Contains(l.Target, "/$1") {
+		expr = "^/" + strings.TrimPrefix(expr, "^") // The group must not capture the first slash.
+	}
+	x, err := pcre.Parse(expr, false)
 	if err == nil {
 		err = x.CheckRawPath()
 	}
@@ -159,8 +165,8 @@ func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 // fails if the expression lacks one of those groups.
 func convertGroupReferences(l *link.Link) (missing error) {
 	re, err := link.CompileRegex(l.Slug)
-	if err != nil || !l.Macros {
-		return nil // Validation reports the error.
+	if err != nil || !l.Macros || groupMacro.MatchString(l.Target) {
+		return nil // Validation reports the error, or the target was written for Turnout.
 	}
 	l.Target = groupReference.ReplaceAllStringFunc(l.Target, func(ref string) string {
 		if n := int(strings.Trim(ref, `$\{}R:`)[0] - '0'); n > 0 && n <= re.NumSubexp() {

@@ -46,6 +46,7 @@ var removalWords = sheet.NewWords("delete, deleted, remove, removed, gone")
 
 var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
+	shortenerName  = regexp.MustCompile(`(?i)short|long|bitlink`)
 	targetName     = regexp.MustCompile(`(?i)target|destination`)
 	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )

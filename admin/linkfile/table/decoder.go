@@ -27,6 +27,7 @@ type tableDecoder struct {
 	unnamed    bool           // the table has no header row
 	hasMatch   bool           // the table has a column for the kind of match, as Turnout's exports do
 	hasMacros  bool           // the table has a column for macros, so its targets are written for Turnout
+	shortLinks bool           // the name of a column shows that the table is from a link shortener
 	fromRoot   bool           // the targets are paths without their leading slash
 	query      link.QueryMode // for rows that don't specify one
 
@@ -173,6 +174,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 	}
 	r.columns, r.hasMatch, r.hasMacros = h.columns, h.hasOwnMatch(), h.has("macros")
 	r.target = h.indexOf("target")
+	r.shortLinks = slices.ContainsFunc(names, shortenerName.MatchString)
 	r.findMissing(line)
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"turnout/admin/linkfile/entry"
 	"turnout/internal/sheet"
@@ -34,7 +35,7 @@ type row struct {
 }
 
 // literalQuery matches a query that has a value, and neither placeholders nor a fragment.
-var literalQuery = regexp.MustCompile(`^[^*{}()<>$#?]+=[^*{}()<>$#?]*$`)
+var literalQuery = regexp.MustCompile(`^[^*{}()<>$#?\\]+=[^*{}()<>$#?\\]*$`)
 
 // cutQuery removes the query from the slug of l and returns it, if the slug is the address of a single page.
 func cutQuery(l *link.Link) string {
@@ -42,11 +43,11 @@ func cutQuery(l *link.Link) string {
 	if !found || !literalQuery.MatchString(query) || strings.Contains(query, "=:") || strings.Contains(query, "=[") || placeholder.MatchString(path) {
 		return ""
 	}
-	if !sheet.IsAddress(path) && !entry.IsPageName(path) {
+	if path = cmp.Or(path, "/"); !sheet.IsAddress(path) && !isRelativePath(path) {
 		return ""
 	}
 	l.Slug = path
-	return query
+	return strings.ReplaceAll(query, "&amp;", "&") // as copied from a page or a sitemap
 }
 
 // readAhead fills r.ahead, and turns the queries into rules if that is the whole table.
@@ -93,7 +94,7 @@ func (r *tableDecoder) mergeQueries() {
 			continue
 		case owner == x:
 			r.text.Note(x.Line, x.Slug, "paths that only have rows with a query respond with 404 to other visitors, unless they already have a link; add a row for the path itself")
-			owners[x.Link.Key()], x.Link.Target, x.query = x, "", ""
+			owners[x.Link.Key()], x.Link.Target, x.query, x.OnlyQueries = x, "", "", true
 		default:
 			owner.Merged = append(owner.Merged, entry.Item{Line: x.Line, Slug: x.Slug})
 		}
@@ -121,14 +122,17 @@ func (r *tableDecoder) queryRule(x *row) (link.Rule, error) {
 	if err = cmp.Or(err, r.validate(&l)); err != nil {
 		return rule, err
 	}
+	if text, _ := url.QueryUnescape(x.query); !utf8.ValidString(text) { // QueryRule has checked the escapes.
+		return rule, fmt.Errorf("the query %q isn't in UTF-8, so no rule can match it; write a row for the path alone", entry.Clip(x.query))
+	}
 	if !l.Enabled || l.StartsAt != nil || l.ExpiresAt != nil || l.MaxClicks != nil || len(l.Rules)+len(l.Split) > 0 {
 		return rule, errors.New("a row with a query becomes a rule, which can only have a target; it can't be gone, disabled, limited or split")
 	}
 	if u, err := url.Parse(l.Target); err == nil && u.Host == l.Domain && foldPath(u.Path) == foldPath(l.Slug) {
 		missing := maps.Clone(rule.When.Query)
 		maps.DeleteFunc(missing, func(name string, values []string) bool { return slices.Contains(u.Query()[name], values[0]) })
-		if len(missing) == 0 {
-			return rule, errors.New("it redirects to itself, because its target has the same path and parameters; change the target")
+		if len(missing) == 0 || l.Query != link.QueryDrop {
+			return rule, errors.New("it redirects to itself, because its target has the same path, and has or gets the same parameters; change the target")
 		}
 	}
 	rule.Target = l.Target
@@ -210,8 +214,8 @@ func (o *otherRows) add(x *row) {
 func (o *otherRows) checkNotHidden(l *link.Link) error {
 	path := "/" + entry.Stem(l)
 	line := o.lines[link.Key{Domain: l.Domain, Slug: foldPath(path)}]
-	for i := range len(path) {
-		if path[i] == '/' {
+	for i := range len(path) + 1 {
+		if i == len(path) || path[i] == '/' {
 			line = max(line, o.lines[link.Key{Domain: l.Domain, Match: link.Prefix, Slug: foldPath(path[:i])}])
 		}
 	}

@@ -68,7 +68,7 @@ func (r *tableDecoder) decodeRow(c *sheet.Record, line int, hash uint64) row {
 	l := link.New()
 	l.Query = r.query
 	l.Status = cmp.Or(r.o.Status, l.Status) // for a status such as "live"
-	var explicit entry.Explicit
+	explicit := entry.Explicit{ShortLink: r.shortLinks}
 	var rowErr, statusErr error
 	var hints rowHints
 	var cell sheet.Cell

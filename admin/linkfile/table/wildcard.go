@@ -142,6 +142,9 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	explicit.Located = true
 	path := "/" + strings.TrimPrefix(l.Slug, "/")
 	p := parseSlugPattern(path)
+	if p.isPrefix() && strings.HasSuffix(l.Target, "/**") {
+		l.Target = strings.TrimSuffix(l.Target, "*")
+	}
 	target, unknown := p.convertTarget(l.Target)
 	isUsed := target != l.Target
 	// Lists of broken links have addresses such as /blog/[slug], so a name is a placeholder only if the

@@ -1,0 +1,78 @@
+package importer
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"turnout/admin/api"
+	"turnout/admin/linkfile/entry"
+	"turnout/raftstore"
+	"turnout/raftstore/link"
+)
+
+// checkOtherVisitors checks a link that has only the rules for a table's queries. Such a link responds to
+// other visitors with 404, so it fails if they get a redirect today.
+func (in *Importer) checkOtherVisitors(l *link.Link) error {
+	path := "/" + entry.Stem(l)
+	hides := func(what string) error {
+		return fmt.Errorf("visitors without this query would no longer reach %s; add a row for %s itself", what, api.Clip(path))
+	}
+	dir := strings.TrimSuffix(path, "/") + "/"
+	keys := slices.Concat([]link.Key{l.Key()}, lookupKeys(dir), lookupKeys(strings.ToLower(dir)))
+	for _, domain := range []string{l.Domain, link.AnyDomain} {
+		for _, k := range keys {
+			k.Domain = domain
+			switch stored, err := in.cfg.Store.Get(k); {
+			case errors.Is(err, raftstore.ErrNotFound):
+			case err != nil:
+				return err
+			case in.replaces(stored):
+			case k == l.Key() && !stored.Enabled:
+				return fmt.Errorf("the link for %s is disabled, so its rules don't apply; enable it first", api.Clip(path))
+			case k == l.Key():
+				return nil
+			case !stored.RulesOnly():
+				return hides("the link " + api.Clip(stored.Slug))
+			}
+		}
+		exprs, err := in.storedExpressions(domain)
+		if err != nil {
+			return err
+		}
+		if i := slices.IndexFunc(exprs, func(re *regexp.Regexp) bool { return re.MatchString(path) }); i >= 0 {
+			return hides("the link " + api.Clip(exprs[i].String()))
+		}
+		// For other paths, the default target is only a friendlier 404.
+		if own, _, _ := in.cfg.Store.DomainWithRevision(domain); path == "/" && (own.DefaultTarget != nil || in.settings.DefaultTarget != nil) {
+			return hides("the default target")
+		}
+	}
+	return nil
+}
+
+// storedExpressions returns the expressions of the stored regex links of domain that the import keeps.
+func (in *Importer) storedExpressions(domain string) ([]*regexp.Regexp, error) {
+	exprs, ok := in.expressions[domain]
+	if ok {
+		return exprs, nil
+	}
+	links, err := in.storedRegexes(domain)
+	if err != nil {
+		return nil, err
+	}
+	for _, l := range slices.DeleteFunc(links, in.replaces) {
+		re, err := link.CompileRegex(l.Slug)
+		if err != nil {
+			return nil, err
+		}
+		exprs = append(exprs, re)
+	}
+	if in.expressions == nil {
+		in.expressions = map[string][]*regexp.Regexp{}
+	}
+	in.expressions[domain] = exprs
+	return exprs, nil
+}
