@@ -262,3 +262,18 @@ func TestStringConstantsInNextJS(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherSpellingsOfRedirectLists(t *testing.T) {
+	const entry = `{"source": "/a", "destination": "https://f.com/", "has": [{"type": "host", "value": {"eq": "www.e.com"}}]}`
+	for _, file := range []string{"[" + entry + "]", "export default { redirects: async () => ([" + entry + "]) }"} {
+		r, domain := open(t, linkfile.NextJS, file, linkfile.Options{}), ""
+		for it, err := r.Next(); err == nil; it, err = r.Next() {
+			if it.Link != nil {
+				domain = it.Link.Domain
+			}
+		}
+		if domain != "www.e.com" {
+			t.Errorf("%s\ngives a link on %q, want www.e.com", file, domain)
+		}
+	}
+}

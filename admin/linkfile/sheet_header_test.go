@@ -215,6 +215,8 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"a leading group and a host", "slug,target,regex\n(.*)/amp,/$1,1\ne.com/(.*),/,1\n", site, "^/(.*)/amp https://e.com/{+1} 302 | line 3: slug: the expression…"},
 		{"a price beside a macro", "slug,target,match\n^/a/(.*),/{1}?p=$5,regex\n", site, "^/a/(.*) https://e.com/{1}?p=$5 302"},
 		{"the host of a shortener", "Short URL,Long URL\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
+		{"the same statuses twice", "old,new,action,http\n/a,/a,keep,200\n/b,/1,301,301\n", site, "b https://e.com/1 301"},
+		{"a comment without a space", "slug,target\n#Shop\na,/1\n", site, "a https://e.com/1 302"},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)

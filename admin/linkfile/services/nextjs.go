@@ -126,13 +126,14 @@ func (p *scriptParser) parseReturnedArray() (*scriptValue, error) {
 	if p.accept("{") && !p.accept("return") {
 		return nil, p.errorf("%w", errComputed)
 	}
+	inParentheses := p.peek(1) == "[" && p.accept("(")
 	if name := p.peek(0); name != "[" {
 		if p.pos++; !p.endsExpression() || !p.seekConstant(name) {
 			return nil, p.errorf("%w", errComputed)
 		}
 	}
 	list, err := p.parseValue(0)
-	if err == nil && (list.kind != arrayValue || !p.endsExpression()) {
+	if err == nil && (list.kind != arrayValue || inParentheses && !p.accept(")") || !p.endsExpression()) {
 		err = p.errorf("%w", errComputed)
 	}
 	return list, err

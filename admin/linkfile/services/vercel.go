@@ -249,6 +249,9 @@ func addCondition(r *listedRedirect, c *scriptValue, missing bool) (err error) {
 	kind, key, value := c.get("type").string(), c.get("key").string(), c.get("value")
 	unsupported := fmt.Errorf("the condition on the %s isn't supported; want a host, or a query parameter or header that has a fixed value, any value or is missing",
 		entry.Clip(strings.TrimSpace(kind+" "+key)))
+	if eq := value.get("eq").string(); eq != "" && len(value.items) == 1 {
+		value = &scriptValue{kind: stringValue, text: regexp.QuoteMeta(eq)}
+	}
 	values, name := []string{"*"}, key
 	switch m := anyValue.FindStringSubmatch(value.string()); {
 	case missing && (value != nil || kind == "host"):

@@ -242,6 +242,11 @@ func (h *header) addCurrentAndProposed(samples []sample, mapping map[string]stri
 // that only has words such as "live".
 func (h *header) addVagueStatus(samples []sample) {
 	found := slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) })
+	// Columns such as "Action" and "HTTP" may have the same statuses, and differ only in their words.
+	statuses := func(i int) sample {
+		return slices.DeleteFunc(slices.Clone(samples[i]), func(text string) bool { return !redirectStatus.MatchString(text) })
+	}
+	found = slices.CompactFunc(found, func(i, j int) bool { return slices.Equal(statuses(i), statuses(j)) })
 	if i := h.indexOf("status"); i >= 0 && len(found) == 1 && sheet.Fold(h.names[i]) == "redirecttype" && !samples[i].hasStatuses() {
 		h.columns[i] = nil
 	} else if i >= 0 && len(found) == 1 && !slices.ContainsFunc(samples[i], redirectStatus.MatchString) {

@@ -253,7 +253,11 @@ func (r *tableDecoder) nextRow() (row, error) {
 
 // isComment reports whether c is a comment. A row that has a target is not, even if it starts like one.
 func (r *tableDecoder) isComment(c *sheet.Record) bool {
-	return r.target > 0 && (r.target >= c.Len() || c.IsEmpty(r.target)) && c.StartsComment()
+	if r.target <= 0 || r.target < c.Len() && !c.IsEmpty(r.target) || c.IsMalformed() {
+		return false
+	}
+	startsWithSlug := r.columns[0] != nil && r.columns[0].name == "slug" // In another column, #7 may be a number.
+	return c.StartsComment() || startsWithSlug && strings.HasPrefix(c.Field(0), "#")
 }
 
 // isTotal reports whether c is a total row. Such a row has an empty target, and its only values for

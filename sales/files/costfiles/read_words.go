@@ -66,7 +66,7 @@ var baseSpec = moneytable.Spec{
 		{Name: dayField, Names: sheet.NewWords(days, periodStarts)},
 		{Name: endField, Names: sheet.NewWords(periodEnds)},
 		{Name: costField, Names: sheet.NewWords(englishCosts, `kosten, ausgaben, ausgegebener betrag, coût, coûts, dépenses, montant dépensé, coste, costo, costes,
-			gasto, inversión, investimento, importe gastado, custo, valor usado, valor gasto, spesa, importo speso, besteed bedrag, uitgaven, kostnad, omkostninger, kustannukset,
+			gasto, inversión, investimento, importe gastado, custo, valor usado, valor gasto, spesa, importo speso, besteed bedrag, uitgaven, kostnad, omkostning, omkostninger, kustannukset,
 			kulut, koszt, wydana kwota, náklady, költség, maliyet, harcanan tutar, κόστος, стоимость, расход, расходы, затраты, витрати, biaya, chi phí,
 			費用, 消化金額, 费用, 花费, 비용`, platformCosts)},
 		{Name: clickField, Names: sheet.NewWords("click id, external id")},
