@@ -35,10 +35,10 @@ var comparisonWords = []sheet.Words{
 // comparisonNames lists the names of columns that hold comparisons if their values are comparisonWords.
 var comparisonNames = sheet.NewWords("matching, match type, comparison, format, type, kind, rule type")
 
-// regexFlagNames lists the names of columns that say whether a row has a regular expression.
+// regexFlagNames lists the names of columns that indicate whether a row has a regular expression.
 var regexFlagNames = sheet.NewWords("regex, regexp, is regex, is regexp, enable regex")
 
-// comparisonColumn stands for either kind of column in a header. The decoder reads its cells itself.
+// comparisonColumn marks a column of comparisons or regex flags in a header. The decoder reads its cells itself.
 var comparisonColumn = &column{name: "match"}
 
 // parseComparison returns the comparison in a cell of the named column, and reports whether it is known.
@@ -75,7 +75,7 @@ func (h *header) addComparison(samples []sample) {
 }
 
 // convertSlug turns the link of it into a prefix or regex link if the comparison or the slug itself
-// says that it stands for several paths.
+// indicates that it matches several paths.
 func (r *tableDecoder) convertSlug(it *entry.Item, how comparison, explicit *entry.Explicit, line int) error {
 	l := it.Link
 	switch {

@@ -257,7 +257,7 @@ func (h *header) addVagueStatus(samples []sample) {
 
 var permanentNames = sheet.NewWords("permanent, is permanent")
 
-// permanentColumn stands for a column that says whether a redirect is permanent. The decoder reads its cells itself.
+// permanentColumn marks a column that indicates whether a redirect is permanent. The decoder reads its cells itself.
 var permanentColumn = &column{name: "status"}
 
 // parseFlag parses true or false, also as PostgreSQL abbreviates them.

@@ -166,7 +166,7 @@ func (x *row) addRule(rule link.Rule, status int) error {
 
 // finishRules orders the rules of x, and makes them add to those of a stored link.
 func (x *row) finishRules() {
-	// A rule ignores further parameters, so those that test more of them come first.
+	// A rule ignores further parameters, so rules with more parameters come first.
 	byParameters := func(a, b link.Rule) int { return len(b.When.Query) - len(a.When.Query) }
 	slices.SortStableFunc(x.Link.Rules, byParameters)
 	keep, rules, rulesOnly := x.KeepStored, x.Link.Rules, x.Link.RulesOnly()
@@ -175,7 +175,7 @@ func (x *row) finishRules() {
 	}
 	x.KeepStored = func(l, stored *link.Link) {
 		if keep(l, stored); rulesOnly && stored.Target != "" {
-			*l = *stored // The table says nothing about the link's other visitors.
+			*l = *stored // The table has no target for visitors who match no rule.
 		}
 		l.Rules = slices.Clone(stored.Rules)
 		for _, rule := range rules {

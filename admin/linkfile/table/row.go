@@ -15,12 +15,12 @@ import (
 // zeroDate is what MySQL stores for a missing date.
 const zeroDate = "0000-00-00"
 
-// rowHints holds what the cells of a row say about the way to read its other cells.
+// rowHints holds the values of a row that determine how its slug, target and status are read.
 type rowHints struct {
 	comparison comparison
-	permanence int  // 301 or 302, if a flag says whether the redirect is permanent
+	permanence int  // 301 or 302, if the row has a flag for permanent redirects
 	hasCode    bool // a status such as 308 takes precedence over that flag
-	stays      bool // the status says that the page doesn't move
+	stays      bool // the status marks a page that keeps its address
 }
 
 // readHint adds the non-empty text of column i to h, and reports whether the column has no other use.

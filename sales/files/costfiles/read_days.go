@@ -74,7 +74,7 @@ func (f *File) endsPeriods(c *moneytable.Column, days []time.Time, isDaily bool)
 	return !isDaily || isPair && ends[0].Sub(days[0]) != 24*time.Hour
 }
 
-// statesLongerPeriods reports whether a title says that each row covers more than a day, as
+// statesLongerPeriods reports whether a title specifies that each row covers more than a day, as
 // Microsoft's "Report Aggregation: Monthly" does.
 func statesLongerPeriods(title string) bool {
 	_, rest, _ := strings.Cut(strings.ToLower(title), "aggregation:")
@@ -84,7 +84,7 @@ func statesLongerPeriods(title string) bool {
 
 const fullDate = `(\d{4}-\d\d-\d\d|\d\d?[/.-]\d\d?[/.-]\d{4}|\pL+ \d\d?, \d{4})`
 
-// dateRange matches a period such as "2026-03-01 to 2026-03-31". A date that stands alone may be that of the export.
+// dateRange matches a period such as "2026-03-01 to 2026-03-31". A single date is ignored, because it may be the export date.
 var dateRange = regexp.MustCompile(fullDate + ` (?:to|-|–) ` + fullDate)
 
 // inStatedPeriod reports whether the titles state exactly one period, unambiguously, and the sorted days lie within it.
