@@ -140,8 +140,12 @@ func matchPath(l *link.Link, expr *regexp.Regexp, path string) (link.Vars, bool)
 // changesRule reports whether a visitor who is sent to target may get another target from l the
 // next time. That is possible if rules test the query and the redirect changes it.
 func changesRule(l *link.Link, target string) bool {
+	// The link's own target is chosen again, unless its query matches a rule.
+	u, err := url.Parse(target)
+	isFixed := err == nil && target == l.Target && !strings.Contains(target, "{")
 	for _, r := range l.Rules {
-		testsQuery := r.When.Query != nil || r.When.Not != nil && r.When.Not.Query != nil
+		excludes := r.When.Not != nil && r.When.Not.Query != nil
+		testsQuery := excludes || r.When.Query != nil && (!isFixed || entry.MatchesQuery(r, u.Query()))
 		if testsQuery && (strings.Contains(target, "?") || r.Target == target && l.Query == link.QueryDrop) {
 			return true
 		}

@@ -1,8 +1,8 @@
 package importer
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -13,13 +13,12 @@ import (
 	"turnout/raftstore/link"
 )
 
+var homePage = regexp.MustCompile(`(?i)^/((index|default)\.\w+)?$`)
+
 // checkOtherVisitors checks a link that has only the rules for a table's queries. Such a link responds to
 // other visitors with 404, so it fails if they get a redirect today.
 func (in *Importer) checkOtherVisitors(l *link.Link) error {
 	path := "/" + entry.Stem(l)
-	hides := func(what string) error {
-		return fmt.Errorf("visitors without this query would no longer reach %s; add a row for %s itself", what, api.Clip(path))
-	}
 	dir := strings.TrimSuffix(path, "/") + "/"
 	keys := slices.Concat([]link.Key{l.Key()}, lookupKeys(dir), lookupKeys(strings.ToLower(dir)))
 	for _, domain := range []string{l.Domain, link.AnyDomain} {
@@ -30,12 +29,13 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 			case err != nil:
 				return err
 			case in.replaces(stored):
-			case k == l.Key() && !stored.Enabled:
-				return fmt.Errorf("the link for %s is disabled, so its rules don't apply; enable it first", api.Clip(path))
 			case k == l.Key():
-				return nil
-			case !stored.RulesOnly():
-				return hides("the link " + api.Clip(stored.Slug))
+				for _, rule := range l.Rules {
+					err = cmp.Or(err, entry.CheckQueryRule(stored, rule))
+				}
+				return err
+			case !stored.RulesOnly() || domain != l.Domain: // Another spelling of the path keeps its own visitors.
+				return entry.HidingError(l, "the link "+api.Clip(stored.Slug))
 			}
 		}
 		exprs, err := in.storedExpressions(domain)
@@ -43,11 +43,11 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 			return err
 		}
 		if i := slices.IndexFunc(exprs, func(re *regexp.Regexp) bool { return re.MatchString(path) }); i >= 0 {
-			return hides("the link " + api.Clip(exprs[i].String()))
+			return entry.HidingError(l, "the link "+api.Clip(exprs[i].String()))
 		}
 		// For other paths, the default target is only a friendlier 404.
-		if own, _, _ := in.cfg.Store.DomainWithRevision(domain); path == "/" && (own.DefaultTarget != nil || in.settings.DefaultTarget != nil) {
-			return hides("the default target")
+		if own, _, _ := in.cfg.Store.DomainWithRevision(domain); homePage.MatchString(path) && (own.DefaultTarget != nil || in.settings.DefaultTarget != nil) {
+			return entry.HidingError(l, "the default target")
 		}
 	}
 	return nil

@@ -217,6 +217,13 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"the host of a shortener", "Short URL,Long URL\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
 		{"the same statuses twice", "old,new,action,http\n/a,/a,keep,200\n/b,/1,301,301\n", site, "b https://e.com/1 301"},
 		{"a comment without a space", "slug,target\n#Shop\na,/1\n", site, "a https://e.com/1 302"},
+		{"the same statuses in other words", "old,new,action,http\n/a,/1,301 Redirect,301\n/b,/2,permanent,301\n/c,,delete,410\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | c …"},
+		{"an error that starts like a comment", "slug,target\n#REF!,\na,/1\n", site, "line 2: …"},
+		{"the links of a shortener", "link,destination\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
+		{"a former domain", "old,new,Belongs to\nhttps://e.net/a,https://e.com/1,x\n", site, "a https://e.com/1 302"},
+		{"other references to a leading group", "slug,target,regex\n(.*)/a,/${1},1\n(.*)/b,/\\1,1\n", site, "^/(.*)/a https://e.com/{+1} 302 | ^/(.*)/b https://e.com/{+1} 302"},
+		{"a page that resembles a host", "slug,target,regex\nindex\\.php/(.*),/$1,1\n", site, `index\.php/(.*) https://e.com/{+1} 302`},
+		{"a slash as the end", "slug,target,matching\n/,/1,end\n", site, "(?i)/$ https://e.com/1 302"},
 		{"a dollar sign in an export", "slug,match,target\na/*,prefix,https://e.com/$1\n", keep, "a/* https://e.com/$1 302"},
 	} {
 		got := describeLinks(t, tt.file, tt.options)
@@ -302,5 +309,18 @@ func TestOnlyTheRowWithABadQueryIsRejected(t *testing.T) {
 	long := head + strings.Repeat("/p,/x,301\n", 20_000)
 	if got, want := describeLinks(t, long, site), "line 2: an old address can have a query only in a table of up to"; !strings.HasPrefix(got, want) {
 		t.Errorf("a long table gives %.100s, want %s…", got, want)
+	}
+}
+
+func TestAddressesOfLinksAreNotTheirTargets(t *testing.T) {
+	for _, file := range []string{
+		"address,slug\nhttps://e.com/a/,a\nhttps://e.com/b?qr=1,b\n",
+		"link,slug\nhttps://e.com/a/,a\nhttps://e.com/b?qr=1,b\n",
+		"Address,Path,Moved to\nhttps://e.com/a/,/a,https://f.com/1\n",
+		"Address,Source,Title\nhttps://e.com/a,sitemap,A\n",
+	} {
+		if got := describeLinks(t, file, linkfile.Options{Absent: "keep"}); strings.Contains(got, " https://e.com/") {
+			t.Errorf("%sgives %s, want no target on e.com", file, got)
+		}
 	}
 }

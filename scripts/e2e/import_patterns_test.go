@@ -66,9 +66,46 @@ func TestQueriesInTablesHideNoStoredLink(t *testing.T) {
 	n.call(200, "PATCH", "/v1/settings", `{"default_target":"https://shop.example/"}`)
 	n.call(201, "PUT", "/v1/links/any", `{"target":"https://shop.example/any"}`)
 	n.call(200, "POST", route, "old,new\n/a,/1\n/blog/*,/2\n/c-*,/3\n")
-	for _, path := range []string{"/", "/any", "/A/", "/blog", "/blog/x", "/c-d"} {
-		if got, want := string(n.call(200, "POST", route, "old,new\n"+path+"?id=1,/x\n")), "add a row for "+path+" itself"; !strings.Contains(got, want) {
+	for _, path := range []string{"/", "/index.php", "/any", "/A/", "/blog", "/blog/x", "/c-d"} {
+		if got, want := string(n.call(200, "POST", route, "old,new\n"+path+"?id=1,/x\n")), "add a row for https://127.0.0.1"+path+" itself"; !strings.Contains(got, want) {
 			t.Errorf("the import responds with %s, want %q", got, want)
+		}
+	}
+}
+
+func TestQueriesThatWouldMisleadVisitorsAreRejected(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	const head = "slug,target,query,expires_at\n"
+	for _, tt := range []struct{ other, row, want string }{
+		{"/a,https://f.test/", "https://e.test/a?id=1,https://f.test/1", "add a row for https://e.test/a itself"},
+		{"/b/*,https://f.test/", "https://e.test/b/x?id=1,https://f.test/1", "add a row for https://e.test/b/x itself"},
+		{"/c?id=1,https://f.test/", "https://e.test/c?id=2,https://f.test/1", "would no longer reach"},
+		{"https://e.test/d,https://f.test/,append", "https://e.test/d?id=1,https://e.test/d?item=1", "redirects to itself"},
+		{"/e,https://f.test/,,2020-01-01", "/e?id=1,https://f.test/1", "has expired"},
+		{"https://e.test/f?id=1,https://f.test/", "https://e.test/f,https://e.test/f?id=0", "redirects to itself"},
+	} {
+		together := n.call(200, "POST", "/v1/import?dry_run=true", head+tt.other+"\n"+tt.row+"\n")
+		n.call(200, "POST", "/v1/import?strict=true", head+tt.other+"\n")
+		for how, got := range map[string][]byte{"with": together, "after": n.call(200, "POST", "/v1/import", head+tt.row+"\n")} {
+			if !strings.Contains(string(got), tt.want) {
+				t.Errorf("%s %s %s gives %s, want %q", tt.row, how, tt.other, got, tt.want)
+			}
+		}
+	}
+	n.call(200, "POST", "/v1/import?strict=true", head+"https://e.test/g,https://e.test/g?id=1\nhttps://e.test/g?id=1,https://f.test/\n")
+}
+
+func TestQueriesKeepTheStatusOfOtherRules(t *testing.T) {
+	t.Parallel()
+	n := startNode(t)
+	for _, tt := range []struct {
+		row  string
+		want int
+	}{{"/p?id=1,https://f.test/,307", 307}, {"/p?id=1,https://f.test/,301", 301}, {"/p?id=2,https://f.test/,302", 301}} {
+		n.call(200, "POST", "/v1/import?strict=true", "old,new,status\n"+tt.row+"\n")
+		if got := n.follow("/p?id=1").StatusCode; got != tt.want {
+			t.Errorf("after %s, /p?id=1 has the status %d, want %d", tt.row, got, tt.want)
 		}
 	}
 }

@@ -106,7 +106,9 @@ func (r *tableDecoder) convertSlug(it *entry.Item, how comparison, explicit *ent
 	} else if !startsSegment {
 		expr = expr[1:]
 	}
-	if how == byEnd {
+	if how == byEnd && path == "/" {
+		expr = "/$"
+	} else if how == byEnd {
 		expr = strings.TrimSuffix(expr, "/") + "/?$"
 	} else {
 		path += "x" // An exact link for the text itself doesn't hide the longer paths.
@@ -123,19 +125,21 @@ func isAnchored(slug string) bool {
 var (
 	// omittedSlash matches the start of an expression from a system that leaves out the first slash of a path.
 	omittedSlash = regexp.MustCompile(`^((?:\(\?i\))?\^)([\w-]+(?:[/$(]|\\/|$))`)
-	// notOnlyPath matches an expression that has a host or a query, or is anchored before something other than a slash.
-	notOnlyPath     = regexp.MustCompile(`(?:^|[^[\\])\^(?:[^/\\]|\\[^/])|\\\?|:\\?/\\?/|^[\w\\.-]+\.[a-z]+\\?/`)
+	// notOnlyPath matches an expression that has a scheme or a query, or is anchored before something other than a slash.
+	notOnlyPath     = regexp.MustCompile(`(?:^|[^[\\])\^(?:[^/\\]|\\[^/])|\\\?|:\\?/\\?/`)
+	leadingHost     = regexp.MustCompile(`^[\w\\.-]+\.[a-z]+\\?/`)
 	leadingWildcard = regexp.MustCompile(`^\^?\(\.[*+]\??\)`)
 	// groupReference matches what other systems write in a target for a group of an expression.
-	groupReference = regexp.MustCompile(`[$\\]\d|\$\{\d\}|\{R:\d\}`)
-	groupMacro     = regexp.MustCompile(`[^$]\{\+?\d\}`)
+	groupReference       = regexp.MustCompile(`[$\\]\d|\$\{\d\}|\{R:\d\}`)
+	firstGroupAfterSlash = regexp.MustCompile(`/([$\\]1|\$\{1\}|\{R:1\})`)
+	groupMacro           = regexp.MustCompile(`[^$]\{\+?\d\}`)
 )
 
 // convertRegex handles a slug that is a PCRE expression.
 func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	l := it.Link
 	expr := omittedSlash.ReplaceAllString(l.Slug, "$1/$2")
-	if leadingWildcard.MatchString(expr) && strings.Contains(l.Target, "/$1") {
+	if leadingWildcard.MatchString(expr) && firstGroupAfterSlash.MatchString(l.Target) {
 		expr = "^/" + strings.TrimPrefix(expr, "^") // The group must not capture the first slash.
 	}
 	x, err := pcre.Parse(expr, false)
@@ -145,7 +149,7 @@ func (r *tableDecoder) convertRegex(it *entry.Item, line int) error {
 	if err != nil {
 		return &link.FieldError{Field: "slug", Problem: err.Error()}
 	}
-	if notOnlyPath.MatchString(x.Expr) {
+	if notOnlyPath.MatchString(x.Expr) || leadingHost.MatchString(x.Expr) && !entry.IsPageName(strings.ReplaceAll(x.Expr, `\`, "")) {
 		const format = "the expression %q must describe only the path, from its first slash, as in ^/blog/(.*)"
 		return &link.FieldError{Field: "slug", Problem: fmt.Sprintf(format, entry.Clip(l.Slug))}
 	}

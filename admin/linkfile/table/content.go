@@ -10,6 +10,7 @@ import (
 
 	"turnout/admin/linkfile/entry"
 	"turnout/internal/sheet"
+	"turnout/raftstore/link"
 )
 
 // A sample holds the first non-empty values of a column. A cell with a hyperlink has its address.
@@ -42,11 +43,21 @@ func (s sample) hasStatuses() bool {
 	return slices.DeleteFunc(slices.Clone(s), hasNoRedirect).most(redirectStatus.MatchString)
 }
 
+// statuses returns the codes of the values that are statuses.
+func (s sample) statuses() (codes []int) {
+	for _, text := range s {
+		if l := link.New(); redirectStatus.MatchString(text) && columnNamed("status").set(l, text) == nil {
+			codes = append(codes, l.Status)
+		}
+	}
+	return codes
+}
+
 var removalWords = sheet.NewWords("delete, deleted, remove, removed, gone")
 
 var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
-	shortenerName  = regexp.MustCompile(`(?i)short|long|bitlink`)
+	shortenerName  = regexp.MustCompile(`(?i)short|long|bitlink|^link$`)
 	targetName     = regexp.MustCompile(`(?i)target|destination`)
 	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
@@ -158,10 +169,13 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			h.columns[i] = nil
 		case (name == "link" || name == "address") && !h.has("target") && samples[i].hasAddresses():
 			slug := slices.IndexFunc(h.columns, func(other *column) bool { return other != nil && other != c && other.name == "slug" })
-			if _, oneHost := samples[i].host(); slug < 0 && !oneHost {
+			host, oneHost := samples[i].host()
+			if slug < 0 && !oneHost {
 				slug = find("slug")
 			}
-			if slug >= 0 && !samples[i].most(samples[slug].hasSuffixOf) {
+			// Crawlers list the pages of a site under "Address".
+			isOwn := host != "" && (name == "address" || slug >= 0 && samples[i].most(samples[slug].hasPathOf))
+			if slug >= 0 && !isOwn && !samples[i].most(samples[slug].hasSuffixOf) {
 				h.columns[i] = nil
 			}
 		}
@@ -242,11 +256,18 @@ func (h *header) addCurrentAndProposed(samples []sample, mapping map[string]stri
 // that only has words such as "live".
 func (h *header) addVagueStatus(samples []sample) {
 	found := slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) })
-	// Columns such as "Action" and "HTTP" may have the same statuses, and differ only in their words.
-	statuses := func(i int) sample {
-		return slices.DeleteFunc(slices.Clone(samples[i]), func(text string) bool { return !redirectStatus.MatchString(text) })
+	// Columns such as "Action" and "HTTP" may have the same redirects in other words. The one that also
+	// has codes for removed pages is better.
+	if len(found) == 2 {
+		a, b := samples[found[0]].statuses(), samples[found[1]].statuses()
+		if len(b) > len(a) {
+			slices.Reverse(found)
+		}
+		isGone := func(status int) bool { return status == 410 }
+		if slices.Equal(slices.DeleteFunc(a, isGone), slices.DeleteFunc(b, isGone)) {
+			found = found[:1]
+		}
 	}
-	found = slices.CompactFunc(found, func(i, j int) bool { return slices.Equal(statuses(i), statuses(j)) })
 	if i := h.indexOf("status"); i >= 0 && len(found) == 1 && sheet.Fold(h.names[i]) == "redirecttype" && !samples[i].hasStatuses() {
 		h.columns[i] = nil
 	} else if i >= 0 && len(found) == 1 && !slices.ContainsFunc(samples[i], redirectStatus.MatchString) {
@@ -297,4 +318,10 @@ func isVagueStatusName(name string) bool {
 // hasSuffixOf reports whether address ends in one of the values, as a short link ends in its slug.
 func (s sample) hasSuffixOf(address string) bool {
 	return slices.ContainsFunc(s, func(slug string) bool { return strings.HasSuffix(address, "/"+strings.TrimPrefix(slug, "/")) })
+}
+
+// hasPathOf reports whether the whole path of address is one of the values.
+func (s sample) hasPathOf(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && slices.ContainsFunc(s, func(slug string) bool { return entry.FoldPath(slug) == entry.FoldPath(u.Path) })
 }

@@ -174,7 +174,7 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 	}
 	r.columns, r.hasMatch, r.hasMacros = h.columns, h.hasOwnMatch(), h.has("macros")
 	r.target = h.indexOf("target")
-	r.shortLinks = slices.ContainsFunc(names, shortenerName.MatchString)
+	r.shortLinks = slices.ContainsFunc([]int{h.indexOf("slug"), r.target}, func(i int) bool { return i >= 0 && shortenerName.MatchString(names[i]) })
 	r.findMissing(line)
 	return nil
 }
@@ -257,7 +257,7 @@ func (r *tableDecoder) isComment(c *sheet.Record) bool {
 		return false
 	}
 	startsWithSlug := r.columns[0] != nil && r.columns[0].name == "slug" // In another column, #7 may be a number.
-	return c.StartsComment() || startsWithSlug && strings.HasPrefix(c.Field(0), "#")
+	return c.StartsComment() || startsWithSlug && strings.HasPrefix(c.Field(0), "#") && c.Cell(0).Err == nil
 }
 
 // isTotal reports whether c is a total row. Such a row has an empty target, and its only values for

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
 	"reflect"
 	"regexp"
@@ -67,11 +66,13 @@ func (r *tableDecoder) readAhead() {
 // mergeQueries turns each row in r.ahead that has a query into a rule, or rejects it.
 func (r *tableDecoder) mergeQueries() {
 	owners := map[link.Key]*row{} // the row whose link gets the rules for a path
-	var others otherRows
+	var plain, shared rowIndex    // the rows without a query, and those with one that are for any domain
 	for i := range r.ahead {
 		if x := &r.ahead[i]; x.query == "" && x.Link != nil && r.validate(x.Link) == nil {
 			owners[x.Link.Key()] = x
-			others.add(x)
+			plain.add(x)
+		} else if x.query != "" && x.Link.Domain == link.AnyDomain && r.validate(x.Link) == nil {
+			shared.add(x)
 		}
 	}
 	changed := map[*row]bool{}
@@ -83,7 +84,10 @@ func (r *tableDecoder) mergeQueries() {
 		owner := cmp.Or(owners[x.Link.Key()], x)
 		rule, err := r.queryRule(x)
 		if err == nil && owner == x {
-			err = others.checkNotHidden(x.Link)
+			err = plain.checkNotHidden(x.Link, x.Link.Domain)
+			if x.Link.Domain != link.AnyDomain {
+				err = cmp.Or(err, plain.checkNotHidden(x.Link, link.AnyDomain), shared.checkNotHidden(x.Link, link.AnyDomain))
+			}
 		}
 		if err == nil {
 			err = owner.addRule(rule, x.Link.Status)
@@ -128,19 +132,10 @@ func (r *tableDecoder) queryRule(x *row) (link.Rule, error) {
 	if !l.Enabled || l.StartsAt != nil || l.ExpiresAt != nil || l.MaxClicks != nil || len(l.Rules)+len(l.Split) > 0 {
 		return rule, errors.New("a row with a query becomes a rule, which can only have a target; it can't be gone, disabled, limited or split")
 	}
-	if u, err := url.Parse(l.Target); err == nil && u.Host == l.Domain && foldPath(u.Path) == foldPath(l.Slug) {
-		missing := maps.Clone(rule.When.Query)
-		maps.DeleteFunc(missing, func(name string, values []string) bool { return slices.Contains(u.Query()[name], values[0]) })
-		if len(missing) == 0 || l.Query != link.QueryDrop {
-			return rule, errors.New("it redirects to itself, because its target has the same path, and has or gets the same parameters; change the target")
-		}
-	}
 	rule.Target = l.Target
 	l.Rules = []link.Rule{rule}
 	return rule, r.validate(&l)
 }
-
-func foldPath(path string) string { return strings.ToLower(strings.Trim(path, "/")) }
 
 // indexCondition returns the index of the first rule with the condition of rule, or -1.
 func indexCondition(rules []link.Rule, rule link.Rule) int {
@@ -150,8 +145,11 @@ func indexCondition(rules []link.Rule, rule link.Rule) int {
 // addRule adds the rule of a row with the given status to the link of x.
 func (x *row) addRule(rule link.Rule, status int) error {
 	l := x.Link
+	if err := entry.CheckQueryRule(l, rule); err != nil {
+		return err
+	}
 	switch i := indexCondition(l.Rules, rule); {
-	case !l.Enabled || l.Status != status:
+	case l.Status != status:
 		return fmt.Errorf("line %d for the same path has another status than %d; a link can have only one", x.Line, status)
 	case i >= 0 && l.Rules[i].Target != rule.Target:
 		return errors.New("an earlier row has the same address and another target; remove one of them")
@@ -174,8 +172,9 @@ func (x *row) finishRules() {
 		return
 	}
 	x.KeepStored = func(l, stored *link.Link) {
-		if keep(l, stored); rulesOnly && stored.Target != "" {
-			*l = *stored // The table has no target for visitors who match no rule.
+		isUnlisted := func(rule link.Rule) bool { return indexCondition(rules, rule) < 0 }
+		if keep(l, stored); rulesOnly && (stored.Target != "" || slices.ContainsFunc(stored.Rules, isUnlisted)) {
+			*l = *stored // Nothing changes for the visitors that the table has no row for.
 		}
 		l.Rules = slices.Clone(stored.Rules)
 		for _, rule := range rules {
@@ -193,39 +192,40 @@ func (x *row) finishRules() {
 // maxCheckedPatterns limits the number of regex links that each path with a query is compared with.
 const maxCheckedPatterns = 1000
 
-// otherRows indexes the rows without a query.
-type otherRows struct {
+// A rowIndex finds the rows that match a path.
+type rowIndex struct {
 	lines   map[link.Key]int // of exact and prefix links, with folded paths as slugs
 	regexes map[*row]*regexp.Regexp
 }
 
-func (o *otherRows) add(x *row) {
+func (o *rowIndex) add(x *row) {
 	if o.lines == nil {
 		o.lines, o.regexes = map[link.Key]int{}, map[*row]*regexp.Regexp{}
 	}
 	if l := x.Link; l.Match != link.Regex {
-		o.lines[link.Key{Domain: l.Domain, Match: l.Match, Slug: foldPath(entry.Stem(l))}] = x.Line
+		o.lines[link.Key{Domain: l.Domain, Match: l.Match, Slug: entry.FoldPath(entry.Stem(l))}] = x.Line
 	} else if len(o.regexes) < maxCheckedPatterns {
 		o.regexes[x], _ = link.CompileRegex(l.Slug) // The link has been validated.
 	}
 }
 
-// checkNotHidden returns an error if one of the rows matches the path of l. With only rules, l would take that row's visitors.
-func (o *otherRows) checkNotHidden(l *link.Link) error {
+// checkNotHidden returns an error if one of the rows for domain matches the path of l. With only rules, l would
+// take that row's visitors.
+func (o *rowIndex) checkNotHidden(l *link.Link, domain string) error {
 	path := "/" + entry.Stem(l)
-	line := o.lines[link.Key{Domain: l.Domain, Slug: foldPath(path)}]
+	line := o.lines[link.Key{Domain: domain, Slug: entry.FoldPath(path)}]
 	for i := range len(path) + 1 {
 		if i == len(path) || path[i] == '/' {
-			line = max(line, o.lines[link.Key{Domain: l.Domain, Match: link.Prefix, Slug: foldPath(path[:i])}])
+			line = max(line, o.lines[link.Key{Domain: domain, Match: link.Prefix, Slug: entry.FoldPath(path[:i])}])
 		}
 	}
 	for x, re := range o.regexes {
-		if x.Link.Domain == l.Domain && re.MatchString(path) {
+		if x.Link.Domain == domain && re.MatchString(path) {
 			line = max(line, x.Line)
 		}
 	}
 	if line > 0 {
-		return fmt.Errorf("visitors without this query would no longer reach line %d; add a row for %s itself", line, entry.Clip(path))
+		return entry.HidingError(l, fmt.Sprint("line ", line))
 	}
 	return nil
 }
