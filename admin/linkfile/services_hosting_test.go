@@ -247,6 +247,9 @@ func TestStringConstantsInNextJS(t *testing.T) {
 		{"const SITE = 'https://f.com' + path;", "SITE", ""},
 		{"const SITE = 'https://f.com';", "SITE + path", ""},
 		{"const SITE = 'https://f.com';", "`${SITE}/${path}`", ""},
+		{"const SITE = 'https://f.com' as const;", "`${ SITE }/b`", "https://f.com/b"},
+		{"const BASE = '', SITE = 'https://f.com'\nif (dev) {}", "`${SITE}${BASE}/b`", "https://f.com/b"},
+		{"const SITE = 'https://f.com' as const + path;", "SITE", ""},
 		{"let SITE = 'https://f.com';", "SITE", ""},
 		{"const SITE = host; { const SITE = 'https://f.com'; }", "SITE", ""},
 	} {
@@ -274,6 +277,15 @@ func TestOtherSpellingsOfRedirectLists(t *testing.T) {
 		}
 		if domain != "www.e.com" {
 			t.Errorf("%s\ngives a link on %q, want www.e.com", file, domain)
+		}
+	}
+}
+
+func TestAStarIsNotAnyValue(t *testing.T) {
+	for _, value := range []string{`{"eq": "*"}`, `"\\*"`} {
+		file := `[{"source": "/a", "destination": "https://f.com/", "has": [{"type": "query", "key": "k", "value": ` + value + `}]}]`
+		if it, err := open(t, linkfile.NextJS, file, linkfile.Options{}).Next(); err != nil || it.Err == nil {
+			t.Errorf("%s gives %+v, %v; want a rejected entry", value, it, err)
 		}
 	}
 }

@@ -4,30 +4,39 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // maxInlinedBytes limits the text that constants add to a script. Further uses stay computed values.
 const maxInlinedBytes = 4 << 20
 
-var substitution = regexp.MustCompile(`\\.|\$\{\w+\}`)
+var substitution = regexp.MustCompile(`\\.|\$\{\s*\w+\s*\}`)
+
+// declarationEnds lists the tokens that show that the value in a declaration is complete.
+var declarationEnds = []string{";", ",", "const", "let", "var", "module", "export", "function", "async", "if", "return"}
 
 // stringConstants returns the values of the constants that are plain strings. A name that is declared
-// in another way, or more than once, has the value "".
-func stringConstants(tokens []scriptToken) map[string]string {
-	values := map[string]string{}
+// in another way, or more than once, has the value nil.
+func stringConstants(tokens []scriptToken) map[string]*string {
+	values := map[string]*string{}
 	for i, t := range tokens {
-		if t.text != "const" && t.text != "let" && t.text != "var" {
-			continue
-		}
 		p := scriptParser{tokens: tokens, pos: i + 1}
-		name := p.peek(0)
-		_, repeated := values[name]
-		values[name] = ""
-		p.pos++
-		p.skipType("=")
-		ends := slices.Contains([]string{";", "const", "let", "var", "module", "export", "function", "async"}, p.peek(2))
-		if t.text == "const" && !repeated && p.peek(0) == "=" && isString(p.peek(1)) && ends {
-			values[name] = unquote(p.peek(1))
+		for more := t.text == "const" || t.text == "let" || t.text == "var"; more; more = p.accept(",") {
+			name := p.peek(0)
+			_, repeated := values[name]
+			values[name] = nil
+			p.pos++
+			p.skipType("=")
+			value := p.peek(1)
+			if p.peek(0) != "=" || !isString(value) {
+				break
+			}
+			if p.pos += 2; p.peek(0) == "as" && p.peek(1) == "const" {
+				p.pos += 2
+			}
+			if t.text == "const" && !repeated && slices.Contains(declarationEnds, p.peek(0)) {
+				values[name] = new(unquote(value))
+			}
 		}
 	}
 	return values
@@ -41,7 +50,7 @@ func inlineConstants(tokens []scriptToken) {
 			continue
 		}
 		t := &tokens[i]
-		if values[t.text] != "" {
+		if values[t.text] != nil {
 			t.text = "`${" + t.text + "}`"
 		}
 		if t.text[0] != '`' {
@@ -51,11 +60,14 @@ func inlineConstants(tokens []scriptToken) {
 			if s[0] == '\\' {
 				return s
 			}
-			value := values[s[2:len(s)-1]]
-			if inlined += len(value); value == "" || inlined > maxInlinedBytes {
+			value := values[strings.TrimSpace(s[2:len(s)-1])]
+			if value == nil {
 				return s
 			}
-			quoted := strconv.Quote(value)
+			if inlined += len(*value); inlined > maxInlinedBytes {
+				return s
+			}
+			quoted := strconv.Quote(*value)
 			return quoted[1 : len(quoted)-1]
 		})
 	}

@@ -261,7 +261,7 @@ func addCondition(r *listedRedirect, c *scriptValue, missing bool) (err error) {
 	case m != nil:
 		name = m[1]
 	case value != nil:
-		if values, name = enumerateValues(value.string()), ""; values == nil {
+		if values, name = enumerateValues(value.string()), ""; values == nil || slices.Contains(values, "*") { // In a rule, a star is any value.
 			return unsupported
 		}
 	}
