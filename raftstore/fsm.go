@@ -208,7 +208,7 @@ func (s *Store) publish(tx *applyTx) {
 		case c.put != nil:
 			to.Put(c.put)
 		default:
-			to.Delete(c.deleted)
+			to.Delete(*c.deleted)
 		}
 	}
 	s.publishControl(tx.control)

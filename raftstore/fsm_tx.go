@@ -33,7 +33,7 @@ type result struct {
 // stores a link, deletes a link, or marks the start or end of a replacement.
 type tableUpdate struct {
 	put     *link.Link
-	deleted link.Key
+	deleted *link.Key
 	// staged selects the table of the replacement in progress instead of the active table.
 	staged bool
 	stage  stageChange
@@ -48,7 +48,7 @@ type applyTx struct {
 	requests, requestsByAge *bbolt.Bucket
 	// These buckets hold the data of a replacement in progress. See the staging type.
 	staged, dirtyKeys, stagedCommandBucket *bbolt.Bucket
-	linkCursor                             *bbolt.Cursor // cursor on links, reused because Bucket.Get allocates
+	linkCursor, versionCursor              *bbolt.Cursor // on links and their versions; reused because Bucket.Get allocates
 	module.Tx
 	s *Store
 
@@ -95,7 +95,7 @@ func (s *Store) newApplyTx(tx *bbolt.Tx) (*applyTx, error) {
 // openBuckets looks up the buckets that are exchanged or recreated when a replacement ends.
 func (tx *applyTx) openBuckets() {
 	tx.links, tx.staged = tx.bucket(tx.Bolt, bucketLinks), tx.bucket(tx.Bolt, bucketStaged)
-	tx.linkCursor = tx.links.Cursor()
+	tx.linkCursor, tx.versionCursor = tx.links.Cursor(), bucketVersions.of(tx.Bolt).Cursor()
 	tx.staged.FillPercent = 0.9 // Keys mostly arrive in order.
 	tx.dirtyKeys, tx.stagedCommandBucket = bucketDirtyKeys.of(tx.Bolt), bucketStagedCommands.of(tx.Bolt)
 }
@@ -191,4 +191,18 @@ func valuesByKey[V any](m map[string]V) []V {
 		values = append(values, m[key])
 	}
 	return values
+}
+
+// fillsNewPages reports whether the sorted links are many, and have few stored links between them, as
+// when a sorted file is imported.
+func (tx *applyTx) fillsNewPages(links []*link.Link) bool {
+	const minLinks = 256
+	if len(links) < minLinks {
+		return false
+	}
+	k, _ := tx.linkCursor.Seek(link.AppendKey(nil, links[0].Key()))
+	for i := 0; i < len(links)/4 && k != nil; i++ {
+		k, _ = tx.linkCursor.Next()
+	}
+	return k == nil || bytes.Compare(k, link.AppendKey(nil, links[len(links)-1].Key())) > 0
 }

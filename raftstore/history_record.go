@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"bytes"
 	"encoding/binary"
 
 	"turnout/raftstore/link"
@@ -107,7 +108,8 @@ func (tx *applyTx) alreadyRecorded(c *history.Change, key []byte, current *link.
 		return true
 	}
 	tx.versionKeyBuf = history.AppendVersionKey(tx.versionKeyBuf[:0], key, c.ID)
-	return bucketVersions.of(tx.Bolt).Get(tx.versionKeyBuf) != nil
+	k, _ := tx.versionCursor.Seek(tx.versionKeyBuf)
+	return bytes.Equal(k, tx.versionKeyBuf)
 }
 
 // putVersion saves the state of a link before the given change.

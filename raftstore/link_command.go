@@ -136,6 +136,9 @@ func (c mergeLinks) apply(tx *applyTx, at stamp) (result, error) { return tx.put
 // replaced only if the new link has the same revision.
 func (tx *applyTx) putAll(links []*link.Link, checkRevision bool, at stamp) (result, error) {
 	r := result{index: at.Index, outcomes: make([]Outcome, len(links))}
+	if tx.fillsNewPages(links) {
+		tx.links.FillPercent = 0.9 // By default, bbolt would leave half of each page empty.
+	}
 	var key []byte
 	for i, l := range links {
 		key = link.AppendKey(key[:0], l.Key())
@@ -227,7 +230,7 @@ func (tx *applyTx) removeLink(key []byte, k link.Key, old *link.Link, at stamp) 
 	if err := tx.recordLinkChange(key, old, nil); err != nil {
 		return err
 	}
-	tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: k})
+	tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: new(k)})
 	if err := tx.links.Delete(key); err != nil {
 		return err
 	}

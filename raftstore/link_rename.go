@@ -85,7 +85,7 @@ func (tx *applyTx) releaseOldKey(key []byte, old *link.Link, keep bool, at stamp
 	if err := tx.recordLinkChange(key, old, nil); err != nil {
 		return err
 	}
-	tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: old.Key()})
+	tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: new(old.Key())})
 	if err := tx.links.Delete(key); err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"turnout/raftstore/link"
 	"turnout/raftstore/module"
@@ -181,17 +182,17 @@ func diskOrder(links []*link.Link) []int {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(i, j int) int {
+	slices.SortFunc(order, func(i, j int) int {
 		a, b := links[i], links[j]
 		switch aRegex, bRegex := a.Match == link.Regex, b.Match == link.Regex; {
 		case aRegex && bRegex:
-			return 0
+			return i - j
 		case aRegex:
 			return 1
 		case bRegex:
 			return -1
 		}
-		return cmp.Or(cmp.Compare(a.Domain, b.Domain), cmp.Compare(a.Match, b.Match), cmp.Compare(a.Slug, b.Slug))
+		return cmp.Or(strings.Compare(a.Domain, b.Domain), cmp.Compare(a.Match, b.Match), strings.Compare(a.Slug, b.Slug), i-j)
 	})
 	return order
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/bbolt"
+
 	"turnout/raftstore/link"
 )
 
@@ -112,5 +114,37 @@ func TestPartsFitIntoEntries(t *testing.T) {
 			t.Fatalf("a part of %d links has %d bytes, want at most %d", n, size, maxBatchEntry)
 		}
 		links = links[n:]
+	}
+}
+
+func TestDiskOrderIsStable(t *testing.T) {
+	links := manyLinks(200) // Shorter lists are sorted by insertion, which is always stable.
+	var exact, regexes []int
+	for i, l := range links {
+		if i%3 == 0 {
+			l.Match, regexes = link.Regex, append(regexes, i)
+		} else {
+			l.Slug, exact = "same", append(exact, i)
+		}
+	}
+	if got, want := diskOrder(links), slices.Concat(exact, regexes); !slices.Equal(got, want) {
+		t.Errorf("the order is %v, want %v", got, want)
+	}
+}
+
+func TestSortedBatchesFillTheirPages(t *testing.T) {
+	s := open(t, testOptions(t, t.TempDir()))
+	for batch := range slices.Chunk(manyLinks(3000), 1000) {
+		if _, err := s.PutBatch(t.Context(), batch, NotValidated); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := s.linksDB.view(func(tx *bbolt.Tx) error {
+		if stats := bucketLinks.of(tx).Stats(); 100*stats.LeafInuse/stats.LeafAlloc < 70 {
+			t.Errorf("the links use %d of %d bytes, want at least 70%%", stats.LeafInuse, stats.LeafAlloc)
+		}
+		return nil
+	}); err != nil {
+		t.Fatal(err)
 	}
 }

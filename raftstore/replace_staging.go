@@ -199,7 +199,7 @@ func (tx *applyTx) trackWrite(key []byte, k link.Key, live *link.Link) error {
 	case !g.isCopied(key):
 		return nil
 	case live == nil:
-		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: k, staged: true})
+		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: new(k), staged: true})
 		return tx.staged.Delete(key)
 	default:
 		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{put: live, staged: true})
@@ -253,7 +253,7 @@ func (tx *applyTx) restageLink(key []byte, at stamp) error {
 		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{put: live, staged: true})
 		return tx.PutSealed(tx.staged, key, tx.links.Get(key))
 	case g.keepNewer && l != nil:
-		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: l.Key(), staged: true})
+		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{deleted: new(l.Key()), staged: true})
 		return tx.staged.Delete(key)
 	case l != nil:
 		return tx.stageLink(key, l, live, at)

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"turnout/admin/linkfile"
@@ -13,6 +14,9 @@ const (
 	// MaxBatchLinks is the maximum number of links in a batch. Large batches are cheaper per link,
 	// because more links share a database page even if the file is unsorted.
 	MaxBatchLinks = 1 << 16
+	// largeBatchLinks is the length at which a batch is given its full capacity. Growing it step by
+	// step would allocate five times as much.
+	largeBatchLinks = 1 << 12
 	// maxBatchBytes limits the estimated memory size of a batch. [New] uses a lower limit if memory
 	// is short.
 	maxBatchBytes = 32 << 20
@@ -51,6 +55,9 @@ type batchWriter func(context.Context, *batch) (note func() error)
 // addToBatch appends a link to the current batch and flushes the batch if it is full.
 func (in *Importer) addToBatch(it linkfile.Item) error {
 	b := &in.batch
+	if len(b.items) == largeBatchLinks {
+		b.items = slices.Grow(b.items, min(MaxBatchLinks, in.batchLimit/linkOverhead+1)-len(b.items))
+	}
 	b.links = append(b.links, it.Link)
 	b.items = append(b.items, linkfile.Item{File: it.File, Line: it.Line, Slug: it.Link.Slug, Displaces: it.Displaces, Merged: it.Merged, KeepStored: it.KeepStored, Row: it.Row})
 	b.bytes += estimateSize(it.Link)

@@ -31,11 +31,15 @@ func checkTargetURL(target string, macros bool, sc macroScope, s *Settings) erro
 	if err := checkTargetBytes(target); err != nil {
 		return err
 	}
-	parts, err := parseTemplate(target, macros, sc)
-	if err != nil {
-		return err
+	var parts []segment
+	plain, macroAt := target, -1
+	if !isLiteral(target, macros) {
+		var err error
+		if parts, err = parseTemplate(target, macros, sc); err != nil {
+			return err
+		}
+		plain, macroAt = substituteMacros(parts)
 	}
-	plain, macroAt := substituteMacros(parts)
 	u, err := parseTargetURL(plain)
 	if err != nil {
 		return err
@@ -73,9 +77,6 @@ func checkTargetBytes(target string) error {
 // of the first macro, or -1 if there is none. The letter x is not a URL delimiter or a hex digit,
 // so it doesn't change the URL's structure.
 func substituteMacros(parts []segment) (plain string, macroAt int) {
-	if len(parts) == 1 && parts[0].op == opLiteral {
-		return parts[0].text, -1
-	}
 	var b strings.Builder
 	macroAt = -1
 	for _, p := range parts {

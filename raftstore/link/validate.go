@@ -58,7 +58,12 @@ func (l *Link) canonicalizeKey() error {
 	return nil
 }
 
-func canonicalTime(t time.Time) time.Time { return t.UTC().Truncate(time.Microsecond) }
+func canonicalTime(t time.Time) time.Time {
+	if t.IsZero() {
+		return time.Time{}
+	}
+	return t.UTC().Truncate(time.Microsecond)
+}
 
 func canonicalTimePtr(t *time.Time) *time.Time {
 	if t == nil {
