@@ -333,6 +333,6 @@ func (b *broadcast) signal() {
 // The caller is responsible for adding each conversion only once. The record can be lost in a power
 // failure until the next call to Sync returns.
 func (l *Log) AppendConversion(c *click.Conversion) error {
-	_, err := l.appendOther(click.AppendConversion(nil, c))
+	_, err := l.appendOther(click.AppendConversion(make([]byte, 0, 256), c))
 	return err
 }

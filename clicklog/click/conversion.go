@@ -92,15 +92,17 @@ const (
 // duplicate records have the same ID. After a cluster is restored from a backup, two different
 // versions can have the same Seq, but their IDs still differ.
 func ConversionID(c *Conversion) string {
-	b := binary.BigEndian.AppendUint64(nil, c.Seq)
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, 256), c.Seq)
 	for _, text := range []string{
 		c.ClickID, c.TxID, c.Status, c.Payout, c.Currency, c.PreviousStatus, c.PreviousPayout, c.PreviousCurrency,
 	} {
 		b = append(append(b, text...), 0) // the fields contain no NUL bytes
 	}
 	sum := sha256.Sum256(b)
-	return base32.NewEncoding(base32hex).WithPadding(base32.NoPadding).EncodeToString(sum[:16])
+	return conversionIDEncoding.EncodeToString(sum[:16])
 }
+
+var conversionIDEncoding = base32.NewEncoding(base32hex).WithPadding(base32.NoPadding)
 
 // AppendConversion appends the binary form of c to dst and returns the extended slice. The record
 // is at most [MaxRecord] bytes long. Strings that exceed their limit are truncated.
@@ -130,7 +132,7 @@ func AppendConversion(dst []byte, c *Conversion) []byte {
 		e.has = e.has&^hasReasons | conversionReasons
 	}
 	if c.Origin != nil {
-		e.bytes(conversionOrigin, c.Origin.Append(nil), maxOrigin, 0)
+		e.bytes(conversionOrigin, c.Origin.Append(make([]byte, 0, 256)), maxOrigin, 0)
 	}
 	if v := &c.Credit; *v != (Credit{}) {
 		e.has |= conversionCredit

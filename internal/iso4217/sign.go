@@ -3,7 +3,7 @@ package iso4217
 import "strings"
 
 // signs lists currency signs and abbreviations, in lower case and without dots, and the currencies
-// that use them.
+// that use them. Codes are also listed in upper case, which is how most files have them.
 var signs = func() map[string][]string {
 	m := map[string][]string{}
 	for line := range strings.SplitSeq(signTable, ";") {
@@ -13,7 +13,8 @@ var signs = func() map[string][]string {
 		}
 	}
 	for code := range strings.FieldsSeq(currencies) {
-		m[strings.ToLower(code)] = []string{code}
+		m[code] = []string{code}
+		m[strings.ToLower(code)] = m[code]
 	}
 	return m
 }()
@@ -30,6 +31,9 @@ const signTable = `$ = USD CAD AUD NZD SGD HKD TWD MXN ARS CLP COP UYU DOP JMD T
 func OfSign(sign string) []string {
 	if sign == "" || len(sign) > 12 {
 		return nil
+	}
+	if codes := signs[sign]; codes != nil {
+		return codes
 	}
 	return signs[strings.ToLower(signPunctuation.Replace(sign))]
 }

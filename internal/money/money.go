@@ -77,13 +77,11 @@ func ParseAmount(s string) (Amount, error) {
 	case len(whole)+len(fraction) > maxDigits:
 		return "", fmt.Errorf("%s has %d digits; at most %d are kept exactly", quote(s), len(whole)+len(fraction), maxDigits)
 	}
-	if whole = strings.TrimLeft(whole, "0"); whole == "" {
-		whole = "0"
+	if s[0] == '.' {
+		return Amount("0" + s), nil
 	}
-	if point {
-		whole += "."
-	}
-	return Amount(whole + fraction), nil
+	zeros := len(whole) - max(1, len(strings.TrimLeft(whole, "0")))
+	return Amount(s[zeros:]), nil
 }
 
 // Decimal returns the value of a.

@@ -142,7 +142,9 @@ func (a *Amount) parseNumber(s string) bool {
 		}
 		s = s[:e]
 	}
-	a.whole = groupSeparators.Replace(s)
+	if a.whole = s; !ascii.Is(s) || strings.Contains(s, " ") { // Replace allocates even if nothing matches.
+		a.whole = groupSeparators.Replace(s)
+	}
 	if at := strings.LastIndexAny(a.whole, ".,"); at >= 0 {
 		mark := a.whole[at]
 		if strings.IndexByte(a.whole, mark) < at {

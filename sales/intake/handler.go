@@ -159,7 +159,7 @@ func (h *Handler) authorizeAndValidate(p *redirect.Postback, now time.Time) (*co
 	if err != nil || p.Status == "" {
 		return nil, rules, err
 	}
-	c, err := h.validate(p, &rules, binding, now)
+	c, err := h.validate(p, &rules, binding, now, nil)
 	return c, rules, err
 }
 
@@ -167,14 +167,14 @@ func (h *Handler) authorizeAndValidate(p *redirect.Postback, now time.Time) (*co
 func (h *Handler) CatchUp() error { return h.barrier.wait() }
 
 // Validate returns the conversion that p reports, or the reason for refusing it. It does not
-// authorize the sender or book the conversion.
-func (h *Handler) Validate(p *redirect.Postback, rules *link.Conversions) (*conversions.Conversion, error) {
-	return h.validate(p, rules, nil, h.now())
+// authorize the sender or book the conversion. links may be nil.
+func (h *Handler) Validate(p *redirect.Postback, rules *link.Conversions, links LinkCache) (*conversions.Conversion, error) {
+	return h.validate(p, rules, nil, h.now(), links)
 }
 
 // validate builds the conversion that p reports. It refuses invalid or expired click IDs, and any
 // currency, payout or link that binding does not allow.
-func (h *Handler) validate(p *redirect.Postback, rules *link.Conversions, binding *raftstore.PostbackBinding, now time.Time) (*conversions.Conversion, error) {
+func (h *Handler) validate(p *redirect.Postback, rules *link.Conversions, binding *raftstore.PostbackBinding, now time.Time, links LinkCache) (*conversions.Conversion, error) {
 	test := postback.IsTest(p.ClickID)
 	var id click.ID
 	var err error
@@ -203,7 +203,7 @@ func (h *Handler) validate(p *redirect.Postback, rules *link.Conversions, bindin
 	if test {
 		return c, nil
 	}
-	return c, h.annotate(c, id.Link, binding)
+	return c, h.annotate(c, id.Link, binding, links)
 }
 
 // bookedResponse returns the response for a conversion after the cluster has applied it.
@@ -310,13 +310,10 @@ func ExpiredError(window time.Duration) error {
 
 // annotate adds the click's link and the fraud score to c. It fails if binding does not allow the
 // link.
-func (h *Handler) annotate(c *conversions.Conversion, number uint64, binding *raftstore.PostbackBinding) error {
-	l, err := h.store.LinkByNumber(number)
-	if err != nil && !errors.Is(err, raftstore.ErrNotFound) {
-		return fmt.Errorf("find link %d: %w", number, err)
-	}
+func (h *Handler) annotate(c *conversions.Conversion, number uint64, binding *raftstore.PostbackBinding, links LinkCache) error {
+	l, err := links.find(h.store, number)
 	if err != nil {
-		l = nil
+		return err
 	}
 	if err := binding.CheckLink(l); err != nil {
 		return maybeStale(forbidden("token", "%v", err))

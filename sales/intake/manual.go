@@ -34,7 +34,7 @@ func (h *Handler) bookByHand(ctx context.Context, m api.ManualConversion) (err e
 		c.Credit(m.Partner, m.Link)
 	default:
 		if _, err = h.verifyClickID(m.ClickID, rules.Window(), now); err == nil { // Validate would accept the test ID.
-			c, err = h.Validate(&redirect.Postback{ClickID: m.ClickID, TxID: m.TxID, Status: m.Status.String()}, &rules)
+			c, err = h.Validate(&redirect.Postback{ClickID: m.ClickID, TxID: m.TxID, Status: m.Status.String()}, &rules, nil)
 		}
 	}
 	if err != nil {
@@ -64,7 +64,7 @@ func (h *Handler) correctionOf(e *conversions.Entry) (*conversions.Conversion, e
 	c := &conversions.Conversion{
 		ClickID: e.ClickID, Clicked: e.Clicked, TxID: e.TxID, Domain: e.Domain, Slug: e.Slug, Reported: e.Time(), AfterOffset: uint64(h.logOffset()),
 	}
-	err := h.annotate(c, e.Link, nil)
+	err := h.annotate(c, e.Link, nil, nil)
 	if c.Reported = h.now(); conversions.IsCouponID(e.ClickID) {
 		c.Verdict, c.Score, c.Reasons = 0, 0, nil // There is no click to judge.
 	}

@@ -27,7 +27,7 @@ func (h *Handler) ClickOfOrder(clickID string, placed, received time.Time) (c *c
 		return nil, false, fmt.Errorf("%s: the click came %v after the order was placed", clickID, id.Time.Sub(placed).Round(time.Minute))
 	}
 	c = &conversions.Conversion{ClickID: string(id.Append(nil)), Clicked: id.Time, Reported: received}
-	if err := h.annotate(c, id.Link, nil); err != nil {
+	if err := h.annotate(c, id.Link, nil, nil); err != nil {
 		return nil, true, err
 	}
 	return c, c.Domain == "", nil

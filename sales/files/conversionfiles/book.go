@@ -37,7 +37,7 @@ type Ledger interface {
 // Validator is the subset of [intake.Handler] that an Importer uses.
 type Validator interface {
 	CatchUp() error
-	Validate(p *redirect.Postback, rules *link.Conversions) (*conversions.Conversion, error)
+	Validate(p *redirect.Postback, rules *link.Conversions, links intake.LinkCache) (*conversions.Conversion, error)
 }
 
 // An Importer imports files of conversions. It must be used on the leader, and is safe for
@@ -90,6 +90,7 @@ type booking struct {
 	opts      api.ConversionTableOptions
 	out       *api.TableImportResult
 	rules     link.Conversions
+	links     intake.LinkCache
 	hasLedger bool
 
 	begun   bool // whether the import has started its change in the history
@@ -101,7 +102,7 @@ type booking struct {
 // book records sales, and counts each of them once in out. It writes nothing until it has read all
 // rows.
 func (im *Importer) book(ctx context.Context, sales Sales, o api.ConversionTableOptions, out *api.TableImportResult) error {
-	b := &booking{Importer: im, ctx: ctx, opts: o, out: out}
+	b := &booking{Importer: im, ctx: ctx, opts: o, out: out, links: intake.LinkCache{}}
 	rows, err := b.collect(sales)
 	if err != nil {
 		return err
@@ -279,7 +280,7 @@ func (b *booking) count(rows []*saleRow, outcome api.RowResult) {
 
 // bookClick books the rows of one click, which are sorted by their preferred IDs.
 func (b *booking) bookClick(rows []*saleRow) error {
-	template, err := b.handler.Validate(&redirect.Postback{ClickID: rows[0].clickID, Status: postback.Sale, Payout: "0"}, &b.rules)
+	template, err := b.handler.Validate(&redirect.Postback{ClickID: rows[0].clickID, Status: postback.Sale, Payout: "0"}, &b.rules, b.links)
 	if intake.IsRefusal(err) {
 		b.reject(rows, err)
 		return nil

@@ -20,6 +20,7 @@ import (
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/history"
 	"turnout/redirect"
+	"turnout/sales/intake"
 	"turnout/sales/state/conversions"
 	_ "turnout/sales/state/partners" // The ledger needs this module.
 )
@@ -64,7 +65,7 @@ func (b *bookingTest) UpdateConversions(ctx context.Context, list []conversions.
 
 func (b *bookingTest) CatchUp() error { return nil }
 
-func (b *bookingTest) Validate(p *redirect.Postback, _ *link.Conversions) (*conversions.Conversion, error) {
+func (b *bookingTest) Validate(p *redirect.Postback, _ *link.Conversions, _ intake.LinkCache) (*conversions.Conversion, error) {
 	return &conversions.Conversion{ClickID: p.ClickID, Clicked: b.clicked, Currency: "USD", Reported: time.Now()}, nil
 }
 

@@ -147,7 +147,7 @@ func (c *Conversion) validate() error {
 		return fmt.Errorf("payout: %w", err)
 	case payout != c.Payout:
 		return fmt.Errorf("payout %q is not in the form %q", c.Payout, payout)
-	case len(c.Currency) != 3 || strings.Trim(c.Currency, "ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "":
+	case len(c.Currency) != 3 || strings.ContainsFunc(c.Currency, func(r rune) bool { return r < 'A' || r > 'Z' }):
 		return fmt.Errorf("currency %q is not three capital letters", c.Currency)
 	case len(c.Domain) > record.MaxName || len(c.Slug) > maxSlug:
 		return errors.New("domain or slug is too long")

@@ -26,9 +26,12 @@ type State struct {
 // StatesOfClick returns the conversions of a click, sorted by transaction ID.
 func (s *Conversions) StatesOfClick(clickID string) (list []State, err error) {
 	err = s.log.View(func(tx *bbolt.Tx) error {
-		l, prefix := viewLedger(tx), versionKey(clickID, "")
-		c := l.versions.Cursor()
-		for k, v := c.Seek(prefix); bytes.HasPrefix(k, prefix); k, v = c.Next() {
+		c, prefix := tx.Bucket([]byte(Bucket)).Cursor(), versionKey(clickID, "")
+		k, v := c.Seek(prefix)
+		if !bytes.HasPrefix(k, prefix) {
+			return nil // Opening the other buckets would cost more than the search.
+		}
+		for l := viewLedger(tx); bytes.HasPrefix(k, prefix); k, v = c.Next() {
 			stored, err := unsealStoredVersion(k, v)
 			if err != nil {
 				return err

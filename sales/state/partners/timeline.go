@@ -38,7 +38,7 @@ const (
 const formerLinkRetention = 801 * 24 * time.Hour
 
 func timelineKey(kind byte, numbers ...uint64) []byte {
-	key := []byte{kind}
+	key := append(make([]byte, 0, 1+2*8), kind)
 	for _, n := range numbers {
 		key = binary.BigEndian.AppendUint64(key, n)
 	}
