@@ -37,6 +37,11 @@ type fakeCluster struct {
 // root-of-a and so on.
 func newFakeCluster(t *testing.T, ids ...string) *fakeCluster {
 	t.Helper()
+	return newFakeClusterWith(t, func(*admin.Options) {}, ids...)
+}
+
+func newFakeClusterWith(t *testing.T, configure func(*admin.Options), ids ...string) *fakeCluster {
+	t.Helper()
 	c := &fakeCluster{
 		t: t, ids: ids, nodes: map[string]*testServer{}, ports: map[string]*httptest.Server{}, members: map[string]*fakeMembers{},
 		transport: &http.Transport{ExpectContinueTimeout: time.Minute, DisableCompression: true},
@@ -57,6 +62,7 @@ func newFakeCluster(t *testing.T, ids ...string) *fakeCluster {
 				l.Node = id
 				return l
 			}
+			configure(o)
 		})
 		c.nodes[id].store = c.store
 		c.nodes[id].clicks.setNode(id)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"sync"
@@ -41,6 +42,9 @@ type LocalDataset struct {
 	// MissingSince is the time from which a copy may lack clicks that the original has. It is zero
 	// if no clicks are missing.
 	MissingSince time.Time
+	// Gaps lists the periods that are recorded as lost. A takeover turns MissingSince into such a
+	// period, which [Datasets.Locate] may not have known yet.
+	Gaps []api.ReportGap
 }
 
 // memberDatasets implements [Datasets] for a cluster in which each member has only its own clicks.
@@ -69,6 +73,8 @@ const (
 	datasetHeader = "Turnout-Dataset"
 	// missingSinceHeader is a response header with the value of [LocalDataset.MissingSince].
 	missingSinceHeader = "Turnout-Missing-Since"
+	// gapsHeader is a response header with [LocalDataset.Gaps] as JSON.
+	gapsHeader = "Turnout-Gaps"
 	// damagedHeader is a response header that is set if [Datasets.Damaged] is true.
 	damagedHeader = "Turnout-Damaged"
 )
@@ -161,13 +167,10 @@ func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Dura
 
 // querySource queries the dataset d on one node, which may be this node.
 func (s *Server) querySource(ctx context.Context, r *request, d reporting.Dataset, node string, timeout time.Duration, local datasetQuery) (reporting.Response, error) {
-	response := reporting.Response{Dataset: d}
 	if node == s.opts.NodeID {
-		var err error
-		response.Value, response.MissingSince, err = s.queryLocalDataset(ctx, d.Name, local)
-		response.Damaged = s.opts.Datasets.Damaged(d.Name)
-		return response, err
+		return s.queryLocalDataset(ctx, d, local)
 	}
+	response := reporting.Response{Dataset: d}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	v := s.queryNode(ctx, r, node, http.Header{datasetHeader: {d.Name}})
@@ -178,26 +181,35 @@ func (s *Server) querySource(ctx context.Context, r *request, d reporting.Datase
 		return response, api.NewProblem(api.KindNoAnswer, "node %q responded with status %d", node, v.status)
 	}
 	response.Body, response.Damaged = v.body, v.header.Get(damagedHeader) != ""
+	if text := v.header.Get(gapsHeader); text != "" {
+		var gaps []api.ReportGap
+		if err := json.Unmarshal([]byte(text), &gaps); err != nil {
+			return response, err
+		}
+		response.AddGaps(gaps)
+	}
 	if text := v.header.Get(missingSinceHeader); text != "" {
 		return response, response.MissingSince.UnmarshalText([]byte(text))
 	}
 	return response, nil
 }
 
-// queryLocalDataset runs query on the named dataset of this node. It also returns the dataset's
-// [LocalDataset.MissingSince].
-func (s *Server) queryLocalDataset(ctx context.Context, name string, query datasetQuery) (value any, missingSince time.Time, err error) {
-	use := func(d LocalDataset) (err error) {
-		missingSince = d.MissingSince
-		value, err = query(ctx, name, d)
+// queryLocalDataset runs query on the dataset d, which is stored on this node.
+func (s *Server) queryLocalDataset(ctx context.Context, d reporting.Dataset, query datasetQuery) (response reporting.Response, err error) {
+	response.Dataset = d
+	use := func(local LocalDataset) (err error) {
+		response.MissingSince = local.MissingSince
+		response.AddGaps(local.Gaps)
+		response.Value, err = query(ctx, d.Name, local)
 		return err
 	}
-	if name == s.opts.NodeID {
+	if d.Name == s.opts.NodeID {
 		err = use(LocalDataset{Stats: s.opts.Stats, Reports: s.opts.Reports})
 	} else {
-		err = s.opts.Datasets.Use(name, use)
+		err = s.opts.Datasets.Use(d.Name, use)
 	}
-	return value, missingSince, err
+	response.Damaged = s.opts.Datasets.Damaged(d.Name)
+	return response, err
 }
 
 // serveDataset responds to a request from [Server.queryDatasets] on another node.
@@ -206,15 +218,22 @@ func (s *Server) serveDataset(w *response, r *request, query datasetQuery) error
 	if name == "" {
 		name = s.opts.NodeID
 	}
-	value, missingSince, err := s.queryLocalDataset(r.Context(), name, query)
-	if s.opts.Datasets.Damaged(name) {
+	result, err := s.queryLocalDataset(r.Context(), reporting.Dataset{Name: name}, query)
+	if result.Damaged {
 		w.Header().Set(damagedHeader, "true")
 	}
 	if err != nil {
 		return err
 	}
-	if !missingSince.IsZero() {
-		w.Header().Set(missingSinceHeader, missingSince.UTC().Format(time.RFC3339Nano))
+	if !result.MissingSince.IsZero() {
+		w.Header().Set(missingSinceHeader, result.MissingSince.UTC().Format(time.RFC3339Nano))
 	}
-	return w.json(http.StatusOK, value)
+	if len(result.Gaps) > 0 {
+		gaps, err := json.Marshal(result.Gaps)
+		if err != nil {
+			return err
+		}
+		w.Header().Set(gapsHeader, string(gaps))
+	}
+	return w.json(http.StatusOK, result.Value)
 }

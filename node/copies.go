@@ -73,8 +73,8 @@ func (n *Node) openDataset(dir string, log *clicklog.Log, logger *slog.Logger) (
 type adminDatasets struct{ *copies.Manager }
 
 func (a adminDatasets) Use(name string, fn func(admin.LocalDataset) error) error {
-	return a.Manager.Use(name, func(d *copies.Data, missingSince time.Time) error {
-		return fn(admin.LocalDataset{Stats: d.Counter.DB.Link, Reports: d.Reports, MissingSince: missingSince})
+	return a.Manager.Use(name, func(d *copies.Data, missingSince time.Time, gaps []api.ReportGap) error {
+		return fn(admin.LocalDataset{Stats: d.Counter.DB.Link, Reports: d.Reports, MissingSince: missingSince, Gaps: gaps})
 	})
 }
 

@@ -1,6 +1,7 @@
 package reporting
 
 import (
+	"slices"
 	"time"
 
 	"turnout/admin/api"
@@ -30,6 +31,15 @@ type Response struct {
 	// time on.
 	MissingSince time.Time
 	Damaged      bool // whether the result comes from files that await a repair
+}
+
+// AddGaps adds the gaps that r doesn't have yet.
+func (r *Response) AddGaps(gaps []api.ReportGap) {
+	for _, gap := range gaps {
+		if !slices.ContainsFunc(r.Gaps, func(g api.ReportGap) bool { return g.From.Equal(gap.From) && g.To.Equal(gap.To) }) {
+			r.Gaps = append(slices.Clip(r.Gaps), gap) // The responses of a dataset share its slice.
+		}
+	}
 }
 
 // GapsIn returns the periods that overlap [since, until) and for which the response may lack

@@ -64,12 +64,12 @@ func (m *Manager) Locate(since time.Time) (list []reporting.Dataset) {
 
 // Use calls fn with the named dataset of another node, and keeps the dataset open during the call.
 // missingSince is the time from which it may lack clicks that the original has, or zero if it lacks
-// none. Use fails if this node doesn't have the dataset.
-func (m *Manager) Use(name string, fn func(d *Data, missingSince time.Time) error) error {
+// none, apart from those in gaps. Use fails if this node doesn't have the dataset.
+func (m *Manager) Use(name string, fn func(d *Data, missingSince time.Time, gaps []api.ReportGap) error) error {
 	id := m.idOf(name)
 	return m.use(id, func(s *source) error {
 		d, _ := m.o.Registry.Dataset(id)
-		return fn(s.Data, m.missingSince(d, s.progress(m.ctx, false)))
+		return fn(s.Data, m.missingSince(d, s.progress(m.ctx, false)), gapsOf(d))
 	})
 }
 
