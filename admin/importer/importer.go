@@ -285,8 +285,8 @@ func (in *Importer) processItem(it linkfile.Item) error {
 	if it.Err == nil {
 		it.Err = in.validate(&it)
 	}
-	if it.Err == nil && it.OnlyQueries {
-		it.Err = in.checkOtherVisitors(it.Link)
+	if it.Err == nil && it.HasQueries {
+		it.Err = in.checkQueries(it)
 	}
 	if it.Err != nil {
 		in.reject(it, it.Err)

@@ -137,15 +137,23 @@ func matchPath(l *link.Link, expr *regexp.Regexp, path string) (link.Vars, bool)
 	return vars, true
 }
 
+// mayMatchQuery reports whether the query of target can satisfy the condition of r, whatever its macros give.
+func mayMatchQuery(r link.Rule, target string) bool {
+	query := entry.TargetQuery(target)
+	for name, values := range query {
+		if strings.Contains(name, "{") || r.When.Query[name] != nil && strings.Contains(strings.Join(values, ""), "{") {
+			return true
+		}
+	}
+	return strings.Contains(target, "{+") || entry.MatchesQuery(r, query)
+}
+
 // changesRule reports whether a visitor who is sent to target may get another target from l the
 // next time. That is possible if rules test the query and the redirect changes it.
 func changesRule(l *link.Link, target string) bool {
-	// The link's own target is chosen again, unless its query matches a rule.
-	u, err := url.Parse(target)
-	isFixed := err == nil && target == l.Target && !strings.Contains(target, "{")
 	for _, r := range l.Rules {
-		excludes := r.When.Not != nil && r.When.Not.Query != nil
-		testsQuery := excludes || r.When.Query != nil && (!isFixed || entry.MatchesQuery(r, u.Query()))
+		// The link's own target is chosen again, unless its query matches a rule.
+		testsQuery := r.When.Query != nil && (target != l.Target || mayMatchQuery(r, target)) || r.When.Not != nil && r.When.Not.Query != nil
 		if testsQuery && (strings.Contains(target, "?") || r.Target == target && l.Query == link.QueryDrop) {
 			return true
 		}

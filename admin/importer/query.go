@@ -13,6 +13,24 @@ import (
 	"turnout/raftstore/link"
 )
 
+// checkQueries checks an item that has rules for a table's queries against the stored links.
+func (in *Importer) checkQueries(it entry.Item) error {
+	stored, err := in.cfg.Store.Get(it.Link.Key())
+	if errors.Is(err, raftstore.ErrNotFound) {
+		err = nil
+	} else if err == nil && it.KeepStored != nil {
+		merged := *it.Link
+		it.KeepStored(&merged, stored)
+		for _, rule := range it.Link.Rules {
+			err = cmp.Or(err, entry.CheckQueryRule(&merged, rule))
+		}
+	}
+	if err != nil || !it.Link.RulesOnly() {
+		return err
+	}
+	return in.checkOtherVisitors(it.Link)
+}
+
 var homePage = regexp.MustCompile(`(?i)^/((index|default)\.\w+)?$`)
 
 // checkOtherVisitors checks a link that has only the rules for a table's queries. Such a link responds to
@@ -30,12 +48,9 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 				return err
 			case in.replaces(stored):
 			case k == l.Key():
-				for _, rule := range l.Rules {
-					err = cmp.Or(err, entry.CheckQueryRule(stored, rule))
-				}
-				return err
+				return nil
 			case !stored.RulesOnly() || domain != l.Domain: // Another spelling of the path keeps its own visitors.
-				return entry.HidingError(l, "the link "+api.Clip(stored.Slug))
+				return entry.HidingError(l, "the link "+api.Clip(stored.Slug), len(stored.Rules) > 0)
 			}
 		}
 		exprs, err := in.storedExpressions(domain)
@@ -43,11 +58,11 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 			return err
 		}
 		if i := slices.IndexFunc(exprs, func(re *regexp.Regexp) bool { return re.MatchString(path) }); i >= 0 {
-			return entry.HidingError(l, "the link "+api.Clip(exprs[i].String()))
+			return entry.HidingError(l, "the link "+api.Clip(exprs[i].String()), false)
 		}
 		// For other paths, the default target is only a friendlier 404.
 		if own, _, _ := in.cfg.Store.DomainWithRevision(domain); homePage.MatchString(path) && (own.DefaultTarget != nil || in.settings.DefaultTarget != nil) {
-			return entry.HidingError(l, "the default target")
+			return entry.HidingError(l, "the default target", false)
 		}
 	}
 	return nil

@@ -217,7 +217,10 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"the host of a shortener", "Short URL,Long URL\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
 		{"the same statuses twice", "old,new,action,http\n/a,/a,keep,200\n/b,/1,301,301\n", site, "b https://e.com/1 301"},
 		{"a comment without a space", "slug,target\n#Shop\na,/1\n", site, "a https://e.com/1 302"},
-		{"the same statuses in other words", "old,new,action,http\n/a,/1,301 Redirect,301\n/b,/2,permanent,301\n/c,,delete,410\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | c …"},
+		{"the same statuses in other words", "old,new,action,http\n/a,/1,301 Redirect,301\n/b,/2,permanent,301\n/c,,delete,410\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | line 4: status…"},
+		{"the same statuses three times", "old,new,action,http,type\n/a,/1,301,301,301\n", site, "a https://e.com/1 301"},
+		{"the status that an old page has now", "old,new,http,action\n/a,/1,301,301\n/b,/2,301,301\n/c,/3,410,redirect\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | c https://e.com/3 302"},
+		{"addresses in one shop", "Slug,Address\na,https://f.com/1\nb,https://f.com/2\n", keep, "a https://f.com/1 302 | b https://f.com/2 302"},
 		{"an error that starts like a comment", "slug,target\n#REF!,\na,/1\n", site, "line 2: …"},
 		{"the links of a shortener", "link,destination\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
 		{"a former domain", "old,new,Belongs to\nhttps://e.net/a,https://e.com/1,x\n", site, "a https://e.com/1 302"},
@@ -316,6 +319,8 @@ func TestAddressesOfLinksAreNotTheirTargets(t *testing.T) {
 	for _, file := range []string{
 		"address,slug\nhttps://e.com/a/,a\nhttps://e.com/b?qr=1,b\n",
 		"link,slug\nhttps://e.com/a/,a\nhttps://e.com/b?qr=1,b\n",
+		"address,slug\nhttps://e.com/a/,a\nhttps://www.e.com/b/,b\n",
+		"link,slug\nhttps://e.com/go/a/,a\n",
 		"Address,Path,Moved to\nhttps://e.com/a/,/a,https://f.com/1\n",
 		"Address,Source,Title\nhttps://e.com/a,sitemap,A\n",
 	} {

@@ -80,10 +80,11 @@ func TestQueriesThatWouldMisleadVisitorsAreRejected(t *testing.T) {
 	for _, tt := range []struct{ other, row, want string }{
 		{"/a,https://f.test/", "https://e.test/a?id=1,https://f.test/1", "add a row for https://e.test/a itself"},
 		{"/b/*,https://f.test/", "https://e.test/b/x?id=1,https://f.test/1", "add a row for https://e.test/b/x itself"},
-		{"/c?id=1,https://f.test/", "https://e.test/c?id=2,https://f.test/1", "would no longer reach"},
+		{"/c?id=1,https://f.test/", "https://e.test/c?id=2,https://f.test/1", "repeat the rows"},
 		{"https://e.test/d,https://f.test/,append", "https://e.test/d?id=1,https://e.test/d?item=1", "redirects to itself"},
 		{"/e,https://f.test/,,2020-01-01", "/e?id=1,https://f.test/1", "has expired"},
 		{"https://e.test/f?id=1,https://f.test/", "https://e.test/f,https://e.test/f?id=0", "redirects to itself"},
+		{"https://e.test/h?id=1,https://f.test/", "https://e.test/h,https://e.test/h?c={click_id}", "redirects to itself"},
 	} {
 		together := n.call(200, "POST", "/v1/import?dry_run=true", head+tt.other+"\n"+tt.row+"\n")
 		n.call(200, "POST", "/v1/import?strict=true", head+tt.other+"\n")
@@ -93,7 +94,12 @@ func TestQueriesThatWouldMisleadVisitorsAreRejected(t *testing.T) {
 			}
 		}
 	}
-	n.call(200, "POST", "/v1/import?strict=true", head+"https://e.test/g,https://e.test/g?id=1\nhttps://e.test/g?id=1,https://f.test/\n")
+	n.call(200, "POST", "/v1/import?strict=true", head+"https://e.test/g,https://e.test/g?id=1;2\nhttps://e.test/g?id=1;2,https://f.test/\n")
+	// The expiry of e stays, unless the import resets it.
+	if got := n.call(200, "POST", "/v1/import", "old,new\n/e,https://f.test/\n/e?id=1,https://f.test/1\n"); !strings.Contains(string(got), "has expired") {
+		t.Errorf("the import responds with %s, want an error about the expiry", got)
+	}
+	n.call(200, "POST", "/v1/import?strict=true&absent=reset", "old,new\n/e?id=1,https://f.test/1\n")
 }
 
 func TestQueriesKeepTheStatusOfOtherRules(t *testing.T) {

@@ -29,9 +29,9 @@ type Item struct {
 	// The item must be rejected if another link takes precedence for that path.
 	Pattern string
 
-	// OnlyQueries is set if Link has only rules that were made from a table's queries. The item must be
-	// rejected if it would take the other visitors of its path from a stored link.
-	OnlyQueries bool
+	// HasQueries is set if Link has rules that were made from a table's queries. The item must be rejected if
+	// they wouldn't work in the stored link, or would take the other visitors of its path from another link.
+	HasQueries bool
 
 	// Merged holds the other entries that became rules of Link. They share its fate.
 	Merged []Item

@@ -39,6 +39,15 @@ func stringConstants(tokens []scriptToken) map[string]*string {
 			}
 		}
 	}
+	// The loop above misses the names that follow a computed value in the same declaration.
+	assignments := map[string]int{}
+	for i := 1; i < len(tokens); i++ {
+		if name := tokens[i-1].text; tokens[i].text == "=" && values[name] != nil {
+			if assignments[name]++; assignments[name] > 1 {
+				values[name] = nil
+			}
+		}
+	}
 	return values
 }
 

@@ -169,13 +169,18 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			h.columns[i] = nil
 		case (name == "link" || name == "address") && !h.has("target") && samples[i].hasAddresses():
 			slug := slices.IndexFunc(h.columns, func(other *column) bool { return other != nil && other != c && other.name == "slug" })
-			host, oneHost := samples[i].host()
+			_, oneHost := samples[i].host()
 			if slug < 0 && !oneHost {
 				slug = find("slug")
 			}
-			// Crawlers list the pages of a site under "Address".
-			isOwn := host != "" && (name == "address" || slug >= 0 && samples[i].most(samples[slug].hasPathOf))
-			if slug >= 0 && !isOwn && !samples[i].most(samples[slug].hasSuffixOf) {
+			// A crawler lists the pages of a site under "Address", and where it found them under "Source".
+			if slug < 0 || oneHost && name == "address" && sheet.Fold(h.names[slug]) == "source" {
+				continue
+			}
+			isOwn := func(address string) bool {
+				return samples[slug].hasSuffixOf(address) || oneHost && samples[slug].hasPathOf(address)
+			}
+			if !samples[i].most(isOwn) {
 				h.columns[i] = nil
 			}
 		}
@@ -256,17 +261,13 @@ func (h *header) addCurrentAndProposed(samples []sample, mapping map[string]stri
 // that only has words such as "live".
 func (h *header) addVagueStatus(samples []sample) {
 	found := slices.DeleteFunc(h.findUnused(samples, sample.hasStatuses), func(i int) bool { return !isVagueStatusName(h.names[i]) })
-	// Columns such as "Action" and "HTTP" may have the same redirects in other words. The one that also
-	// has codes for removed pages is better.
-	if len(found) == 2 {
-		a, b := samples[found[0]].statuses(), samples[found[1]].statuses()
-		if len(b) > len(a) {
-			slices.Reverse(found)
-		}
-		isGone := func(status int) bool { return status == 410 }
-		if slices.Equal(slices.DeleteFunc(a, isGone), slices.DeleteFunc(b, isGone)) {
-			found = found[:1]
-		}
+	// Columns such as "Action" and "HTTP" may have the same redirects in other words. A 410 that only one
+	// of them has may be the old page's current status, so the one with the fewest codes is used.
+	redirects := func(i int) []int {
+		return slices.DeleteFunc(samples[i].statuses(), func(status int) bool { return status == 410 })
+	}
+	if len(found) > 1 && !slices.ContainsFunc(found, func(i int) bool { return !slices.Equal(redirects(i), redirects(found[0])) }) {
+		found = []int{slices.MinFunc(found, func(i, j int) int { return len(samples[i].statuses()) - len(samples[j].statuses()) })}
 	}
 	if i := h.indexOf("status"); i >= 0 && len(found) == 1 && sheet.Fold(h.names[i]) == "redirecttype" && !samples[i].hasStatuses() {
 		h.columns[i] = nil
@@ -317,7 +318,8 @@ func isVagueStatusName(name string) bool {
 
 // hasSuffixOf reports whether address ends in one of the values, as a short link ends in its slug.
 func (s sample) hasSuffixOf(address string) bool {
-	return slices.ContainsFunc(s, func(slug string) bool { return strings.HasSuffix(address, "/"+strings.TrimPrefix(slug, "/")) })
+	address = strings.TrimSuffix(address, "/")
+	return slices.ContainsFunc(s, func(slug string) bool { return strings.HasSuffix(address, "/"+strings.Trim(slug, "/")) })
 }
 
 // hasPathOf reports whether the whole path of address is one of the values.

@@ -65,8 +65,8 @@ func (r *tableDecoder) readAhead() {
 
 // mergeQueries turns each row in r.ahead that has a query into a rule, or rejects it.
 func (r *tableDecoder) mergeQueries() {
-	owners := map[link.Key]*row{} // the row whose link gets the rules for a path
-	var plain, shared rowIndex    // the rows without a query, and those with one that are for any domain
+	owners := map[link.Key]*row{}                           // the row whose link gets the rules for a path
+	plain, shared := rowIndex{}, rowIndex{hasQueries: true} // the rows without a query, and those with one that are for any domain
 	for i := range r.ahead {
 		if x := &r.ahead[i]; x.query == "" && x.Link != nil && r.validate(x.Link) == nil {
 			owners[x.Link.Key()] = x
@@ -75,7 +75,6 @@ func (r *tableDecoder) mergeQueries() {
 			shared.add(x)
 		}
 	}
-	changed := map[*row]bool{}
 	for i := range r.ahead {
 		x := &r.ahead[i]
 		if x.query == "" {
@@ -86,7 +85,7 @@ func (r *tableDecoder) mergeQueries() {
 		if err == nil && owner == x {
 			err = plain.checkNotHidden(x.Link, x.Link.Domain)
 			if x.Link.Domain != link.AnyDomain {
-				err = cmp.Or(err, plain.checkNotHidden(x.Link, link.AnyDomain), shared.checkNotHidden(x.Link, link.AnyDomain))
+				err = cmp.Or(err, shared.checkNotHidden(x.Link, link.AnyDomain), plain.checkNotHidden(x.Link, link.AnyDomain))
 			}
 		}
 		if err == nil {
@@ -97,16 +96,18 @@ func (r *tableDecoder) mergeQueries() {
 			*x = row{Item: entry.Item{Line: x.Line, Slug: x.Slug + "?" + x.query, Err: err}}
 			continue
 		case owner == x:
-			r.text.Note(x.Line, x.Slug, "paths that only have rows with a query respond with 404 to other visitors, unless they already have a link; add a row for the path itself")
-			owners[x.Link.Key()], x.Link.Target, x.query, x.OnlyQueries = x, "", "", true
+			r.text.Note(x.Line, x.Slug, "paths that only have rows with a query respond with 404 to other visitors, unless they already have a link, which keeps its target and status; add a row for the path itself")
+			owners[x.Link.Key()], x.Link.Target, x.query = x, "", ""
 		default:
 			owner.Merged = append(owner.Merged, entry.Item{Line: x.Line, Slug: x.Slug})
 		}
 		r.text.Note(x.Line, x.Slug, "old addresses with a query became rules of the link for their path")
-		changed[owner] = true
+		owner.HasQueries = true
 	}
-	for owner := range changed {
-		owner.finishRules()
+	for _, owner := range owners {
+		if owner.HasQueries {
+			owner.finishRules()
+		}
 	}
 	r.ahead = slices.DeleteFunc(r.ahead, func(x row) bool { return x.query != "" })
 }
@@ -194,8 +195,9 @@ const maxCheckedPatterns = 1000
 
 // A rowIndex finds the rows that match a path.
 type rowIndex struct {
-	lines   map[link.Key]int // of exact and prefix links, with folded paths as slugs
-	regexes map[*row]*regexp.Regexp
+	lines      map[link.Key]int // of exact and prefix links, with folded paths as slugs
+	regexes    map[*row]*regexp.Regexp
+	hasQueries bool
 }
 
 func (o *rowIndex) add(x *row) {
@@ -225,7 +227,7 @@ func (o *rowIndex) checkNotHidden(l *link.Link, domain string) error {
 		}
 	}
 	if line > 0 {
-		return entry.HidingError(l, fmt.Sprint("line ", line))
+		return entry.HidingError(l, fmt.Sprint("line ", line), o.hasQueries)
 	}
 	return nil
 }
