@@ -209,6 +209,7 @@ func (in *Importer) Run(file io.Reader, size int64) (_ *api.ImportResult, err er
 func (in *Importer) processFile(file io.Reader) error {
 	in.opts.File.Spool = func() (entry.Spool, error) { return in.cfg.OpenSpool(-1) }
 	in.opts.File.Validate = func(l *link.Link) error { return in.cfg.Store.Validate(l, &in.settings) }
+	in.opts.File.Stored = in.findStored
 	r, err := linkfile.Open(in.opts.Format, file, in.opts.File)
 	if err != nil {
 		return err
@@ -285,8 +286,8 @@ func (in *Importer) processItem(it linkfile.Item) error {
 	if it.Err == nil {
 		it.Err = in.validate(&it)
 	}
-	if it.Err == nil && it.HasQueries {
-		it.Err = in.checkQueries(it)
+	if it.Err == nil && it.HasQueries && it.Link.RulesOnly() {
+		it.Err = in.checkOtherVisitors(it.Link)
 	}
 	if it.Err != nil {
 		in.reject(it, it.Err)

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -13,22 +12,13 @@ import (
 	"turnout/raftstore/link"
 )
 
-// checkQueries checks an item that has rules for a table's queries against the stored links.
-func (in *Importer) checkQueries(it entry.Item) error {
-	stored, err := in.cfg.Store.Get(it.Link.Key())
+// findStored implements [entry.Options.Stored].
+func (in *Importer) findStored(k link.Key) (*link.Link, error) {
+	l, err := in.cfg.Store.Get(k)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		err = nil
-	} else if err == nil && it.KeepStored != nil {
-		merged := *it.Link
-		it.KeepStored(&merged, stored)
-		for _, rule := range it.Link.Rules {
-			err = cmp.Or(err, entry.CheckQueryRule(&merged, rule))
-		}
+		return nil, nil
 	}
-	if err != nil || !it.Link.RulesOnly() {
-		return err
-	}
-	return in.checkOtherVisitors(it.Link)
+	return l, err
 }
 
 var homePage = regexp.MustCompile(`(?i)^/((index|default)\.\w+)?$`)

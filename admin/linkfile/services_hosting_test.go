@@ -251,6 +251,7 @@ func TestStringConstantsInNextJS(t *testing.T) {
 		{"const BASE = '', SITE = 'https://f.com'\nif (dev) {}", "`${SITE}${BASE}/b`", "https://f.com/b"},
 		{"const SITE = 'https://f.com' as const + path;", "SITE", ""},
 		{"let n = 1, SITE = host; { const SITE = 'https://f.com'; }", "SITE", ""},
+		{"const SITE = 'https://f.com/'; env.SITE = SITE === other;", "SITE", "https://f.com/"},
 		{"let SITE = 'https://f.com';", "SITE", ""},
 		{"const SITE = host; { const SITE = 'https://f.com'; }", "SITE", ""},
 	} {

@@ -220,6 +220,8 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"the same statuses in other words", "old,new,action,http\n/a,/1,301 Redirect,301\n/b,/2,permanent,301\n/c,,delete,410\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | line 4: status…"},
 		{"the same statuses three times", "old,new,action,http,type\n/a,/1,301,301,301\n", site, "a https://e.com/1 301"},
 		{"the status that an old page has now", "old,new,http,action\n/a,/1,301,301\n/b,/2,301,301\n/c,/3,410,redirect\n", site, "a https://e.com/1 301 | b https://e.com/2 301 | c https://e.com/3 302"},
+		{"targets that end in their slugs", "Slug,Link\na,https://f.com/p/a/\nb,https://f.com/b?ref=me\n", site, "a https://f.com/p/a/ 302 | b https://f.com/b?ref=me 302"},
+		{"paths as sources and addresses", "Source,Address\n/a,/1\n", site, "a https://e.com/1 302"},
 		{"addresses in one shop", "Slug,Address\na,https://f.com/1\nb,https://f.com/2\n", keep, "a https://f.com/1 302 | b https://f.com/2 302"},
 		{"an error that starts like a comment", "slug,target\n#REF!,\na,/1\n", site, "line 2: …"},
 		{"the links of a shortener", "link,destination\nhttps://bit.ly/a,https://e.com/1\n", site, `line 2: slug: "https://bit.ly/a" has another domain…`},
@@ -321,6 +323,7 @@ func TestAddressesOfLinksAreNotTheirTargets(t *testing.T) {
 		"link,slug\nhttps://e.com/a/,a\nhttps://e.com/b?qr=1,b\n",
 		"address,slug\nhttps://e.com/a/,a\nhttps://www.e.com/b/,b\n",
 		"link,slug\nhttps://e.com/go/a/,a\n",
+		"address,slug\nhttps://e.com/go/a?qr=1,a\n",
 		"Address,Path,Moved to\nhttps://e.com/a/,/a,https://f.com/1\n",
 		"Address,Source,Title\nhttps://e.com/a,sitemap,A\n",
 	} {

@@ -96,8 +96,8 @@ func TestQueriesThatWouldMisleadVisitorsAreRejected(t *testing.T) {
 	}
 	n.call(200, "POST", "/v1/import?strict=true", head+"https://e.test/g,https://e.test/g?id=1;2\nhttps://e.test/g?id=1;2,https://f.test/\n")
 	// The expiry of e stays, unless the import resets it.
-	if got := n.call(200, "POST", "/v1/import", "old,new\n/e,https://f.test/\n/e?id=1,https://f.test/1\n"); !strings.Contains(string(got), "has expired") {
-		t.Errorf("the import responds with %s, want an error about the expiry", got)
+	if got := n.call(200, "POST", "/v1/import", "old,new\n/e,https://f.test/\n/e?id=1,https://f.test/1\n"); !strings.Contains(string(got), `"rejected":1,"errors":[{"line":3`) {
+		t.Errorf("the import responds with %s, want only line 3 rejected", got)
 	}
 	n.call(200, "POST", "/v1/import?strict=true&absent=reset", "old,new\n/e?id=1,https://f.test/1\n")
 }

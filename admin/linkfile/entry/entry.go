@@ -29,8 +29,8 @@ type Item struct {
 	// The item must be rejected if another link takes precedence for that path.
 	Pattern string
 
-	// HasQueries is set if Link has rules that were made from a table's queries. The item must be rejected if
-	// they wouldn't work in the stored link, or would take the other visitors of its path from another link.
+	// HasQueries is set if Link has rules that were made from a table's queries. If it has nothing else, the
+	// item must be rejected if it would take the other visitors of its path from a stored link.
 	HasQueries bool
 
 	// Merged holds the other entries that became rules of Link. They share its fate.

@@ -117,6 +117,10 @@ type Options struct {
 	// among several that form one link. If it is nil, the default settings apply.
 	Validate func(*link.Link) error
 
+	// Stored returns the stored link with the given key, or nil if there is none. Like Validate, it lets a
+	// reader blame a single entry. It may be nil.
+	Stored func(link.Key) (*link.Link, error)
+
 	// Detected is set by the Reader if it detected the format. Callers must leave it false.
 	Detected bool
 }

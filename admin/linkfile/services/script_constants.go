@@ -41,8 +41,9 @@ func stringConstants(tokens []scriptToken) map[string]*string {
 	}
 	// The loop above misses the names that follow a computed value in the same declaration.
 	assignments := map[string]int{}
-	for i := 1; i < len(tokens); i++ {
-		if name := tokens[i-1].text; tokens[i].text == "=" && values[name] != nil {
+	for i := 2; i+1 < len(tokens); i++ {
+		assigns := tokens[i].text == "=" && tokens[i+1].text != "=" && tokens[i-2].text != "."
+		if name := tokens[i-1].text; assigns && values[name] != nil {
 			if assignments[name]++; assignments[name] > 1 {
 				values[name] = nil
 			}

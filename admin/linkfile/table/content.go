@@ -144,8 +144,8 @@ func (h *header) useOnly(field string, found []int) {
 }
 
 // addLastResorts finds the required fields that have no column yet among lastResortNames. It doesn't
-// change the fields that mapping names.
-func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
+// change the fields that mapping names. domain is the default domain of the links.
+func (h *header) addLastResorts(samples []sample, mapping map[string]string, domain string) {
 	find := func(field string) int {
 		best, names := -1, lastResortNames[field]
 		for i, name := range h.names {
@@ -169,18 +169,15 @@ func (h *header) addLastResorts(samples []sample, mapping map[string]string) {
 			h.columns[i] = nil
 		case (name == "link" || name == "address") && !h.has("target") && samples[i].hasAddresses():
 			slug := slices.IndexFunc(h.columns, func(other *column) bool { return other != nil && other != c && other.name == "slug" })
-			_, oneHost := samples[i].host()
+			host, oneHost := samples[i].host()
 			if slug < 0 && !oneHost {
 				slug = find("slug")
 			}
 			// A crawler lists the pages of a site under "Address", and where it found them under "Source".
-			if slug < 0 || oneHost && name == "address" && sheet.Fold(h.names[slug]) == "source" {
+			if slug < 0 || name == "address" && host != "" && (entry.EqualButWWW(host, domain) || sheet.Fold(h.names[slug]) == "source") {
 				continue
 			}
-			isOwn := func(address string) bool {
-				return samples[slug].hasSuffixOf(address) || oneHost && samples[slug].hasPathOf(address)
-			}
-			if !samples[i].most(isOwn) {
+			if !samples[i].most(func(address string) bool { return samples[slug].hasSlugOf(address, domain) }) {
 				h.columns[i] = nil
 			}
 		}
@@ -318,12 +315,13 @@ func isVagueStatusName(name string) bool {
 
 // hasSuffixOf reports whether address ends in one of the values, as a short link ends in its slug.
 func (s sample) hasSuffixOf(address string) bool {
-	address = strings.TrimSuffix(address, "/")
-	return slices.ContainsFunc(s, func(slug string) bool { return strings.HasSuffix(address, "/"+strings.Trim(slug, "/")) })
+	return slices.ContainsFunc(s, func(slug string) bool { return strings.HasSuffix(address, "/"+strings.TrimPrefix(slug, "/")) })
 }
 
-// hasPathOf reports whether the whole path of address is one of the values.
-func (s sample) hasPathOf(address string) bool {
-	u, err := url.Parse(address)
-	return err == nil && slices.ContainsFunc(s, func(slug string) bool { return entry.FoldPath(slug) == entry.FoldPath(u.Path) })
+// hasSlugOf is like hasSuffixOf, but also ignores a query and a trailing slash if address can be on domain.
+func (s sample) hasSlugOf(address, domain string) bool {
+	host, _, isURL := entry.SplitWebURL(address)
+	mayBeOwn := !isURL || domain == "" || entry.DomainCovers(domain, host) || entry.EqualButWWW(host, domain)
+	bare, _, _ := strings.Cut(address, "?")
+	return s.hasSuffixOf(address) || mayBeOwn && (s.hasSuffixOf(bare) || s.hasSuffixOf(strings.TrimSuffix(bare, "/")))
 }

@@ -123,7 +123,7 @@ func (r *tableDecoder) matchColumns(names []string) (h *header, unknown []string
 	if r.unnamed {
 		h.addByContent(r.samples)
 	} else if r.samples != nil {
-		h.addLastResorts(r.samples, r.o.Columns)
+		h.addLastResorts(r.samples, r.o.Columns, r.o.Domain)
 		if r.o.Columns["status"] == "" {
 			h.addVagueStatus(r.samples)
 		}

@@ -89,6 +89,9 @@ func (r *tableDecoder) mergeQueries() {
 			}
 		}
 		if err == nil {
+			err = cmp.Or(entry.CheckQueryRule(owner.Link, rule), r.checkStored(owner, rule))
+		}
+		if err == nil {
 			err = owner.addRule(rule, x.Link.Status)
 		}
 		switch {
@@ -138,6 +141,23 @@ func (r *tableDecoder) queryRule(x *row) (link.Rule, error) {
 	return rule, r.validate(&l)
 }
 
+// checkStored returns an error if rule wouldn't work with the fields that the link of owner keeps from a stored link.
+func (r *tableDecoder) checkStored(owner *row, rule link.Rule) error {
+	if r.o.Stored == nil || owner.KeepStored == nil {
+		return nil
+	}
+	stored, err := r.o.Stored(owner.Link.Key())
+	if stored == nil {
+		return err
+	}
+	merged := *stored
+	if owner.query == "" && !owner.Link.RulesOnly() { // The path has a row of its own.
+		merged = *owner.Link
+		owner.KeepStored(&merged, stored)
+	}
+	return entry.CheckQueryRule(&merged, rule)
+}
+
 // indexCondition returns the index of the first rule with the condition of rule, or -1.
 func indexCondition(rules []link.Rule, rule link.Rule) int {
 	return slices.IndexFunc(rules, func(other link.Rule) bool { return reflect.DeepEqual(other.When, rule.When) })
@@ -146,9 +166,6 @@ func indexCondition(rules []link.Rule, rule link.Rule) int {
 // addRule adds the rule of a row with the given status to the link of x.
 func (x *row) addRule(rule link.Rule, status int) error {
 	l := x.Link
-	if err := entry.CheckQueryRule(l, rule); err != nil {
-		return err
-	}
 	switch i := indexCondition(l.Rules, rule); {
 	case l.Status != status:
 		return fmt.Errorf("line %d for the same path has another status than %d; a link can have only one", x.Line, status)
