@@ -35,7 +35,7 @@ func MatchesQuery(rule link.Rule, query url.Values) bool {
 	return true
 }
 
-// CheckQueryRule returns an error if the visitors who match a [QueryRule] wouldn't end up at its target
+// CheckQueryRule returns an error if requests that match a [QueryRule] wouldn't reach its target
 // once it is a rule of l.
 func CheckQueryRule(l *link.Link, rule link.Rule) error {
 	switch u, err := url.Parse(rule.Target); {

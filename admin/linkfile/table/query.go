@@ -66,7 +66,7 @@ func (r *tableDecoder) readAhead() {
 // mergeQueries turns each row in r.ahead that has a query into a rule, or rejects it.
 func (r *tableDecoder) mergeQueries() {
 	owners := map[link.Key]*row{}                           // the row whose link gets the rules for a path
-	plain, shared := rowIndex{}, rowIndex{hasQueries: true} // the rows without a query, and those with one that are for any domain
+	plain, shared := rowIndex{}, rowIndex{hasQueries: true} // rows without a query; rows with a query for any domain
 	for i := range r.ahead {
 		if x := &r.ahead[i]; x.query == "" && x.Link != nil && r.validate(x.Link) == nil {
 			owners[x.Link.Key()] = x
