@@ -36,7 +36,8 @@ func TestCertificateSettings(t *testing.T) {
 	body := `{"acme":{"accept_terms":true,"external_account":{"key_id":"k","hmac_key":"c2VjcmV0"}}}`
 	for _, method := range []string{"PUT", "PATCH"} {
 		got := a.do(call{method: method, path: "/v1/settings", body: body})
-		if got.want(t, 200, ""); strings.Contains(got.body, "c2VjcmV0") || !strings.Contains(got.body, `"hmac_key":"encrypted:x"`) {
+		got.want(t, 200, "")
+		if strings.Contains(got.body, "c2VjcmV0") || !strings.Contains(got.body, `"hmac_key":"encrypted:x"`) {
 			t.Errorf("%s answers %s", method, got.body)
 		}
 		a.do(call{method: method, path: "/v1/domains/*.example.com", body: `{"https":"auto"}`}).want(t, 400, "invalid")

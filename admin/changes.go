@@ -189,7 +189,8 @@ func (s *Server) listChanges(w *response, r *request) error {
 		if kind == "links" {
 			kind = "link"
 		}
-		if q.Kinds = append(q.Kinds, kind); !slices.Contains(changeKinds(), kind) {
+		q.Kinds = append(q.Kinds, kind)
+		if !slices.Contains(changeKinds(), kind) {
 			return api.NewProblem(api.KindBadParameter, "what: is %q, want %s", api.Clip(kind), api.OneOf(changeKinds())).At("what", kind)
 		}
 	}

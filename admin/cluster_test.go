@@ -52,7 +52,8 @@ func TestMembershipBadInput(t *testing.T) {
 		for _, body := range bodies {
 			got := a.post(path, body).want(t, 400, "invalid")
 			var p struct{ Field string }
-			if got.json(t, &p); p.Field == "" {
+			got.json(t, &p)
+			if p.Field == "" {
 				t.Errorf("%s %s: %s names no field", path, body, got.body)
 			}
 		}

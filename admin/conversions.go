@@ -332,7 +332,8 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 	}
 	c.Reversal = reversalOf(e, len(e.Versions)-1)
 	c.Store, c.OrderNumber, c.Renewal = e.Order.Store, e.Order.Number, !e.FirstOrder.IsZero()
-	if c.Assigned, c.Coupon = e.Assigned, e.Order.Coupon; v.viewer != nil {
+	c.Assigned, c.Coupon = e.Assigned, e.Order.Coupon
+	if v.viewer != nil {
 		c.Coupon = e.CreditedCoupon() // Any other may be another partner's.
 	}
 	c.OtherIDs = slices.DeleteFunc(append([]string{}, e.Aliases...), func(id string) bool { return id == c.TxID })

@@ -185,7 +185,8 @@ func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m api.
 	if err := in.checkPayout(m.Status); err != nil {
 		return err
 	}
-	if m.ClickID = conversions.CouponID("", m.TxID); len(known) == 0 {
+	m.ClickID = conversions.CouponID("", m.TxID)
+	if len(known) == 0 {
 		return s.bookByHand(w, r, m)
 	}
 	e := &known[0]
@@ -240,7 +241,8 @@ func (s *Server) resolveCredit(in *addRequest, m *api.ManualConversion) error {
 	if err := s.checkCredited(&in.Partner); err != nil {
 		return err
 	}
-	if m.Partner = in.Partner; in.Domain+in.Match+in.Slug == "" {
+	m.Partner = in.Partner
+	if in.Domain+in.Match+in.Slug == "" {
 		return nil
 	}
 	if in.Partner != "" {

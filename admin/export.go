@@ -188,7 +188,8 @@ func (e *exporter) createFile(to io.Writer) (*linkfile.Writer, error) {
 	domain := e.fileDomain()
 	withDefault := e.file
 	target, status := e.defaultTarget(domain)
-	if withDefault.DefaultTarget = target; target == nil {
+	withDefault.DefaultTarget = target
+	if target == nil {
 		return linkfile.Create(e.format, to, e.file)
 	}
 	err := checkDefaultTarget(withDefault, status)

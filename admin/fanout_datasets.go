@@ -146,7 +146,8 @@ func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Dura
 			if o.err == nil && damaged == nil {
 				damaged = &o.response
 			}
-			if failed++; firstErr == nil {
+			failed++
+			if firstErr == nil {
 				firstErr = o.err
 			}
 			startNext()

@@ -24,7 +24,8 @@ func TestWriteOnFencedNode(t *testing.T) {
 	c.setLeader("b", "")
 	c.members["b"].fenced = fmt.Errorf("%w: the disk is read-only", raftstore.ErrFenced)
 	got := c.do("b", call{method: "PUT", path: "/v1/links/x", body: jsonLink})
-	if got.wantRetry(t, "fenced"); !strings.Contains(got.body, "the disk is read-only") {
+	got.wantRetry(t, "fenced")
+	if !strings.Contains(got.body, "the disk is read-only") {
 		t.Errorf("got %s", got.body)
 	}
 }

@@ -50,7 +50,8 @@ func TestImportRejectsRedirectsToThemselves(t *testing.T) {
 				var lines []int
 				_, result := got.counts(t)
 				for _, e := range result.Errors {
-					if lines = append(lines, e.Line); !strings.Contains(e.Error, "redirects to itself") {
+					lines = append(lines, e.Line)
+					if !strings.Contains(e.Error, "redirects to itself") {
 						t.Errorf("%q: line %d: %s", mode, e.Line, e.Error)
 					}
 				}

@@ -267,7 +267,8 @@ func TestReplaceWithoutALineEnd(t *testing.T) {
 	if n := after.TotalAlloc - before.TotalAlloc; n > 8<<20 {
 		t.Errorf("%d bytes were allocated", n)
 	}
-	if got.want(t, 422, "rejected-lines"); !strings.Contains(got.body, `"line":2`) {
+	got.want(t, 422, "rejected-lines")
+	if !strings.Contains(got.body, `"line":2`) {
 		t.Errorf("got %s", got.body)
 	}
 	if links := a.keys(); links != "a" {

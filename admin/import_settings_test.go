@@ -207,7 +207,8 @@ func TestImportKeepsConcurrentSettingsChange(t *testing.T) {
 	a := newTestServer(t)
 	times := 0
 	a.store.beforePut = func() {
-		if times++; times == 1 {
+		times++
+		if times == 1 {
 			a.store.beforePut = nil
 			serve := link.PrefetchServe
 			if _, _, err := a.store.PutDomain(context.Background(), "*", link.DomainSettings{Prefetch: &serve}, raftstore.Precondition{}); err != nil {

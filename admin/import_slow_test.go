@@ -133,7 +133,8 @@ func TestReplacementOfUnknownSize(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.want(t, 507, "no-space"); !strings.Contains(r.body, "nothing was changed") {
+	r.want(t, 507, "no-space")
+	if !strings.Contains(r.body, "nothing was changed") {
 		t.Errorf("%s does not say what became of the links", r.body)
 	}
 	a.get("/v1/links/old").want(t, 200, "")

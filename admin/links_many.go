@@ -41,7 +41,8 @@ func (s *Server) listLinks(w *response, r *request) error {
 	}
 	out := api.LinkPage[any]{Links: make([]any, len(page.Links))}
 	for i, l := range page.Links {
-		if out.Links[i] = l; q.At.IsZero() {
+		out.Links[i] = l
+		if q.At.IsZero() {
 			out.Links[i] = s.withBroken(l, l)
 		}
 	}

@@ -86,7 +86,8 @@ func TestSortAndCountLinks(t *testing.T) {
 	}{{"", "", 5}, {"&tag=shop", "", 3}, {"&sort=newest&text=NEW", "", 1}, {"&text=nothing", "", 0}, {"", bound.Token, 1}} {
 		var page api.LinkPage[any]
 		got := a.do(call{method: "GET", path: "/v1/links?count=true&limit=1" + tt.query, token: tt.token}).want(t, 200, "")
-		if got.json(t, &page); page.Total == nil || *page.Total != tt.want {
+		got.json(t, &page)
+		if page.Total == nil || *page.Total != tt.want {
 			t.Errorf("count of %q: got %s, want a total of %d", tt.query, got.body, tt.want)
 		}
 	}

@@ -167,7 +167,8 @@ func TestPatchShowsValuesAsSent(t *testing.T) {
 	} {
 		c.method = "PATCH"
 		var p struct{ Value string }
-		if a.do(c).want(t, 400, "invalid").json(t, &p); p.Value != `"https://e.com/?a=1&b={Slug}"` {
+		a.do(c).want(t, 400, "invalid").json(t, &p)
+		if p.Value != `"https://e.com/?a=1&b={Slug}"` {
 			t.Errorf("%s %s: the problem shows %s", c.path, c.body, p.Value)
 		}
 	}
@@ -275,7 +276,8 @@ func TestList(t *testing.T) {
 		for _, l := range page.Links {
 			slugs = append(slugs, l.Slug)
 		}
-		if path = ""; page.Next != nil {
+		path = ""
+		if page.Next != nil {
 			path = "/v1/links?limit=2&prefix=a&cursor=" + url.QueryEscape(*page.Next)
 		}
 		if pages > 5 {
@@ -310,7 +312,8 @@ func TestBrokenLinks(t *testing.T) {
 			t.Errorf("GET %s returned %s, want only b to have %s", path, body, want)
 		}
 	}
-	if a.put("/v1/links/b", string(page.Links[0])); a.get("/v1/links/b").want(t, 200, "").header.Get("ETag") == "" {
+	a.put("/v1/links/b", string(page.Links[0]))
+	if a.get("/v1/links/b").want(t, 200, "").header.Get("ETag") == "" {
 		t.Error("a link can't be written as it was listed")
 	}
 	a.get("/v1/links?broken=maybe").want(t, 400, "bad-parameter")
@@ -482,7 +485,8 @@ func TestReadsOfLinksWaitForTheTable(t *testing.T) {
 	a := newTestServer(t, func(o *admin.Options) { o.Store = laggingTable{o.Store, &caughtUp} })
 	a.put("/v1/links/a", jsonLink).want(t, 201, "")
 	for _, path := range []string{"/v1/links/a", "/v1/links/deleted", "/v1/links"} {
-		if a.get(path); !caughtUp.Load() {
+		a.get(path)
+		if !caughtUp.Load() {
 			t.Errorf("GET %s responds before visitors get the same link", path)
 		}
 	}

@@ -264,7 +264,8 @@ func (s *Server) importPartners(w *response, r *request) (err error) {
 		return err
 	}
 	days, err := r.number("hold_days", 0, commission.MaxHoldDays, 0)
-	if o.HoldDays = int(days); err != nil {
+	o.HoldDays = int(days)
+	if err != nil {
 		return err
 	}
 	if o.ProductLinks, err = r.bool("product_links"); err != nil {

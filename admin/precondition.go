@@ -107,7 +107,8 @@ func (r *request) conflictProblem(err error) error {
 	if lookup != nil && !errors.Is(lookup, raftstore.ErrNotFound) {
 		return err
 	}
-	if p.Revision = now; now != 0 {
+	p.Revision = now
+	if now != 0 {
 		p.Detail = fmt.Sprintf(`%s: the revision is "%d" now`, name, now)
 	}
 	return p

@@ -40,7 +40,8 @@ type propagationStats struct {
 func (e *propagationStats) add(took time.Duration, missing []string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.missing = missing; len(e.samples) < propagationSamples {
+	e.missing = missing
+	if len(e.samples) < propagationSamples {
 		e.samples = append(e.samples, took)
 		return
 	}

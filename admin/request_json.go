@@ -170,7 +170,8 @@ func (o object) lookup(path string) json.RawMessage {
 				return nil
 			}
 		}
-		if found = o[name]; indices == "" {
+		found = o[name]
+		if indices == "" {
 			continue
 		}
 		for index := range strings.SplitSeq(strings.TrimSuffix(indices, "]"), "][") {

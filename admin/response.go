@@ -27,7 +27,8 @@ func (w *response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *response) WriteHeader(status int) {
 	if w.status == 0 {
-		if w.status = status; status < 300 && w.beforeSuccess != nil {
+		w.status = status
+		if status < 300 && w.beforeSuccess != nil {
 			w.beforeSuccess()
 		}
 	}

@@ -94,7 +94,8 @@ type contendedStore struct {
 }
 
 func (c *contendedStore) Put(ctx context.Context, l *link.Link, p raftstore.Precondition) (raftstore.PutResult, error) {
-	if c.conflicts--; c.conflicts >= 0 {
+	c.conflicts--
+	if c.conflicts >= 0 {
 		if _, err := c.Store.Put(ctx, l, raftstore.Precondition{}); err != nil {
 			return raftstore.PutResult{}, err
 		}
@@ -103,7 +104,8 @@ func (c *contendedStore) Put(ctx context.Context, l *link.Link, p raftstore.Prec
 }
 
 func (c *contendedStore) PutSettings(ctx context.Context, v link.Settings, p raftstore.Precondition) (uint64, error) {
-	if c.conflicts--; c.conflicts >= 0 {
+	c.conflicts--
+	if c.conflicts >= 0 {
 		if _, err := c.Store.PutSettings(ctx, v, raftstore.Precondition{}); err != nil {
 			return 0, err
 		}

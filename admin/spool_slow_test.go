@@ -17,7 +17,8 @@ func TestImportStopsBeforeTheDiskIsFull(t *testing.T) {
 	a := newTestServer(t)
 	looks := 0
 	admin.LimitSpools(a.server, 64<<20, func() uint64 {
-		if looks++; looks > 1 {
+		looks++
+		if looks > 1 {
 			return admin.ReservedSpace
 		}
 		return 1 << 40
@@ -51,7 +52,8 @@ func TestCutOffInEveryFormat(t *testing.T) {
 		}
 		looks := 0
 		admin.LimitSpools(a.server, 64<<20, func() uint64 {
-			if looks++; looks > 1 {
+			looks++
+			if looks > 1 {
 				return 0
 			}
 			return 1 << 40
@@ -71,7 +73,8 @@ func TestSpoolsSeeSpaceRunOut(t *testing.T) {
 	a := newTestServer(t)
 	looks := 0
 	admin.LimitSpools(a.server, 64<<20, func() uint64 {
-		if looks++; looks > 1 {
+		looks++
+		if looks > 1 {
 			return admin.ReservedSpace
 		}
 		return 1 << 40

@@ -173,7 +173,8 @@ func (s *Server) getStatement(w *response, r *request) error {
 		return api.NewProblem(api.KindBadParameter, "format: a file has all lines; leave out limit and cursor").At("format", format)
 	}
 	limit, err := r.number("limit", 1, maxStatementPage, defaultStatementPage)
-	if q.Limit = int(limit); err != nil {
+	q.Limit = int(limit)
+	if err != nil {
 		return err
 	}
 	if err := s.checkPayee(q.Partner); err != nil {
@@ -249,7 +250,8 @@ func parseMoney(field string, amounts map[string]string) (statements.Money, erro
 			return nil, api.NewProblem(api.KindInvalid, "%s: %v", field, err).At(field, name)
 		}
 		amount, ok := money.ParseDecimal(amounts[name])
-		if m[currency] = m[currency].Add(amount); !ok {
+		m[currency] = m[currency].Add(amount)
+		if !ok {
 			return nil, api.NewProblem(api.KindInvalid, "%s: %q is not an amount such as 12.50", field, api.Clip(amounts[name])).At(field, amounts[name])
 		}
 	}

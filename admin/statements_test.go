@@ -106,7 +106,8 @@ func TestDefaultMonthIsThatOfTheStatementTimeZone(t *testing.T) {
 	a := newRouteAPI(t)
 	for _, path := range []string{"/v1/statements", "/v1/statements/acme"} {
 		var got api.StatementList
-		if a.get(path).want(t, 200, "").json(t, &got); got.Month != "2026-12" || got.TimeZone != "Pacific/Auckland" {
+		a.get(path).want(t, 200, "").json(t, &got)
+		if got.Month != "2026-12" || got.TimeZone != "Pacific/Auckland" {
 			t.Errorf("GET %s has the month %s in %s, want 2026-12 in Pacific/Auckland", path, got.Month, got.TimeZone)
 		}
 	}
@@ -117,7 +118,8 @@ func TestSaleWithALostClickIsCreditedRatherThanApproved(t *testing.T) {
 	ledger.entries[0].Attribution = conversions.Attribution{Doubts: conversions.ClickLost}
 	a := newTestServer(t, ledger.install)
 	var got api.Conversion
-	if a.get("/v1/conversions/"+knownID).want(t, 200, "").json(t, &got); got.Review != api.ReviewPending || !cmp.Equal(got.ReviewReasons, []string{"click_lost"}) {
+	a.get("/v1/conversions/"+knownID).want(t, 200, "").json(t, &got)
+	if got.Review != api.ReviewPending || !cmp.Equal(got.ReviewReasons, []string{"click_lost"}) {
 		t.Errorf("the review is %q for %q, want pending for click_lost", got.Review, got.ReviewReasons)
 	}
 	path := "/v1/conversions/" + knownID + "/review"

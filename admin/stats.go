@@ -116,7 +116,8 @@ func (s *Server) mergeStats(w *response, r *request, l *link.Link, q stats.Query
 		return err
 	}
 	v.Steps, v.Total = stats.Merge(results)
-	if v.Steps = nonNil(v.Steps); v.Step == stats.Total {
+	v.Steps = nonNil(v.Steps)
+	if v.Step == stats.Total {
 		v.Steps = []stats.StepSummary{}
 	}
 	w.warn(v.MissingNodes, v.Warnings(s.opts.Now()))

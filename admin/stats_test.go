@@ -50,7 +50,8 @@ func TestStatsRange(t *testing.T) {
 	} {
 		got := a.do(call{method: "GET", path: "/v1/stats/links/go/deal?" + query}).want(t, 400, "bad-parameter")
 		var p struct{ Value string }
-		if got.json(t, &p); p.Value != value {
+		got.json(t, &p)
+		if p.Value != value {
 			t.Errorf("%q: the problem names %q: %s", query, p.Value, got.body)
 		}
 	}

@@ -148,7 +148,8 @@ func (c *crashTest) hook(op string) error {
 		return errDead // these points are reached only if there is no spare
 	}
 	if op == c.point {
-		if c.calls++; c.calls == c.k {
+		c.calls++
+		if c.calls == c.k {
 			c.dead = true
 			if c.torn {
 				return errShort

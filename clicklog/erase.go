@@ -24,7 +24,8 @@ func (l *Log) Scan(ctx context.Context, since time.Time, fn func(Record)) error 
 	end, segs := l.Durable(), *l.segs.Load()
 	from := Offset(0)
 	for i, s := range segs {
-		if from = Offset(s.base); i == len(segs)-1 || !time.Unix(0, s.ended.Load()).Before(since.Add(-scanMargin)) {
+		from = Offset(s.base)
+		if i == len(segs)-1 || !time.Unix(0, s.ended.Load()).Before(since.Add(-scanMargin)) {
 			break
 		}
 	}

@@ -121,7 +121,8 @@ func runChild(t *testing.T, dir string, acked map[string]bool) {
 			t.Fatal(lines.Text())
 		}
 		acked[lines.Text()] = true
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			if err := cmd.Process.Kill(); err != nil {
 				t.Fatal(err)
 			}

@@ -229,7 +229,8 @@ func (l *Log) appendGaps() {
 		}
 		l.mu.Lock()
 		l.state.GapRecords = append(l.state.GapRecords, at)
-		if l.state.Gaps[0].From = g.To + 1; l.state.Gaps[0].To == g.To { // the gap didn't grow during the append
+		l.state.Gaps[0].From = g.To + 1
+		if l.state.Gaps[0].To == g.To { // the gap didn't grow during the append
 			l.state.Gaps = slices.Delete(l.state.Gaps, 0, 1)
 		}
 		l.stateChanges++

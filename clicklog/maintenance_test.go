@@ -272,7 +272,8 @@ func TestReaderOfDeleted(t *testing.T) {
 			t.Fatal(err)
 		}
 		if first := b.Records[0].Offset; first != next {
-			if jumps++; first != oldest {
+			jumps++
+			if first != oldest {
 				t.Errorf("went from %d on to %d, want %d", next, first, oldest)
 			}
 		}

@@ -298,7 +298,8 @@ func (f *memFile) ReadAt(b []byte, at int64) (int, error) {
 	n := copy(b, f.i.data[at:])
 	f.m.read += n
 	if i := f.i; at < i.bad[1] && at+int64(n) > i.bad[0] {
-		if i.failedReadsLeft--; i.failedReadsLeft == 0 {
+		i.failedReadsLeft--
+		if i.failedReadsLeft == 0 {
 			i.bad = [2]int64{}
 		}
 		return int(max(0, i.bad[0]-at)), syscall.EIO

@@ -134,7 +134,8 @@ func NewMerge(ctx context.Context, mirror, original *Log, asOf time.Time) (*Merg
 			asOf = r.time()
 		}
 	}
-	if m.Fork = 1; tip.Log == original.ID() {
+	m.Fork = 1
+	if tip.Log == original.ID() {
 		if m.Fork = m.lastCommon(ctx) + 1; m.Fork == 1 {
 			m.Fork = m.lastExpired(ctx, asOf) + 1
 		}

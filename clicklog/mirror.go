@@ -102,7 +102,8 @@ func (l *Log) appendFrames(ctx context.Context, b []byte) (rest []byte, err erro
 				return nil, err
 			}
 		}
-		if setFrameKind(b, kindClick); f.clicks == clicks {
+		setFrameKind(b, kindClick)
+		if f.clicks == clicks {
 			setFrameKind(b, kindOther)
 		}
 		_, end, err := l.ring.append(b[:size], f.clicks-clicks)

@@ -159,16 +159,19 @@ func TestMirrorFetchesPackedSegments(t *testing.T) {
 		}
 		defer r.Close()
 		b, err := io.ReadAll(r)
-		if fetched++; fetched == 2 {
+		fetched++
+		if fetched == 2 {
 			b[headerBytes+60] ^= 1 // the mirror must pack this segment itself
 		}
 		return io.NopCloser(bytes.NewReader(b)), err
 	}
-	if newPacker(mirror).packAll(); packed() != 0 {
+	newPacker(mirror).packAll()
+	if packed() != 0 {
 		t.Errorf("the mirror has packed %d segments before the original", packed())
 	}
 	newPacker(l.Log).packAll()
-	if newPacker(mirror).packAll(); sealed < 3 || packed() != sealed || fetched != sealed {
+	newPacker(mirror).packAll()
+	if sealed < 3 || packed() != sealed || fetched != sealed {
 		t.Errorf("of %d sealed segments, %d were fetched and %d are packed; want all", sealed, fetched, packed())
 	}
 	if err := mirror.Close(); err != nil {

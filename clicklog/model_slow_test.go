@@ -19,7 +19,8 @@ func TestModel(t *testing.T) {
 		volatile := rapid.Bool().Draw(rt, "volatile")
 		m := &model{lost: make(map[Offset]bool), retired: make(map[Offset][]byte)}
 		m.testLog = openTest(t, nil, func(o *Options) {
-			if o.RingDir = dir; volatile {
+			o.RingDir = dir
+			if volatile {
 				withoutRing(o)
 			}
 			o.Always = rapid.Bool().Draw(rt, "always")

@@ -23,7 +23,8 @@ func TestCrashWhilePacking(t *testing.T) {
 				calls := 0
 				tl.fs.on(func(got string) error {
 					if got == op {
-						if calls++; calls == k {
+						calls++
+						if calls == k {
 							return errDead
 						}
 					}

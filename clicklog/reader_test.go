@@ -20,7 +20,8 @@ func TestConcurrent(t *testing.T) {
 	for _, ring := range []bool{true, false} { // without a ring, the race detector can see the buffer
 		t.Run(fmt.Sprintf("ring %v", ring), func(t *testing.T) {
 			testConcurrent(t, openTest(t, nil, func(o *Options) {
-				if o.RingBytes = 1 << 20; !ring {
+				o.RingBytes = 1 << 20
+				if !ring {
 					withoutRing(o)
 				}
 			}))
@@ -190,7 +191,8 @@ func TestDamageAfterBatch(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, got := range batch.Records {
-			if read++; !bytes.Equal(got.Payload, tl.wrote[got.Offset]) {
+			read++
+			if !bytes.Equal(got.Payload, tl.wrote[got.Offset]) {
 				t.Fatalf("record %d is %.40q", got.Offset, got.Payload)
 			}
 		}

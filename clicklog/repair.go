@@ -234,12 +234,14 @@ func (m *segmentMerge) writeTo(out file) error {
 		}
 		if f.offset == offset {
 			if len(m.written) == 0 && f.clicks > clicks+1 { // The header was lost.
-				if clicks = f.clicks; click.RecordType(f.payload) == click.TypeClick {
+				clicks = f.clicks
+				if click.RecordType(f.payload) == click.TypeClick {
 					clicks--
 				}
 				m.head.clicks = clicks
 			}
-			if buf = padFrame(append(beginFrame(buf), f.payload...), start, kindClick); f.clicks == clicks {
+			buf = padFrame(append(beginFrame(buf), f.payload...), start, kindClick)
+			if f.clicks == clicks {
 				setFrameKind(buf[start:], kindOther)
 			}
 			numberFrame(buf[start:], offset, f.clicks)

@@ -74,7 +74,8 @@ func TestReadersWaitForRepairedRecords(t *testing.T) {
 				l.Log = mustOpen(t, l.opts)
 				l.maintain()
 				newPacker(l.Log).packAll()
-				if verifyAll(t, l.Log); len(l.Losses())+len(l.GapRecords()) > 0 {
+				verifyAll(t, l.Log)
+				if len(l.Losses())+len(l.GapRecords()) > 0 {
 					t.Errorf("the losses are %q, and the gap records %d", l.Losses(), l.GapRecords())
 				}
 				catchUp(t, l, mirror)

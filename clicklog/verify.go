@@ -142,7 +142,8 @@ func (l *Log) ReplayStart() (from Offset, first time.Time, err error) {
 			return from, l.now(), err
 		}
 		for record := range b.All() {
-			if from = min(from, record.Offset); click.RecordType(record.Payload) == click.TypeClick {
+			from = min(from, record.Offset)
+			if click.RecordType(record.Payload) == click.TypeClick {
 				first, _ = click.RecordTime(record.Payload)
 				return from, first, nil
 			}

@@ -54,7 +54,8 @@ func listDamage(dir string, copies bool) (names []string, cases map[string]damag
 			for _, how := range []string{"delete", "truncate", "zero", "flip", "older"} {
 				name := fmt.Sprintf("%s,%d,%s", strings.ReplaceAll(kind, "/", ":"), i, how)
 				names, cases[name] = append(names, name), damageCase{file, how, false}
-				if name += ",running"; clickData.MatchString(file) {
+				name += ",running"
+				if clickData.MatchString(file) {
 					names, cases[name] = append(names, name), damageCase{file, how, true}
 				}
 			}
@@ -107,7 +108,8 @@ func (c damageCase) apply(t *testing.T, dir, older string) {
 			err = os.Rename(path+"~", path)
 		}
 	}
-	if t.Logf("damaged %s at byte %d of %d", c.file, at, len(b)); err != nil {
+	t.Logf("damaged %s at byte %d of %d", c.file, at, len(b))
+	if err != nil {
 		t.Fatal(err)
 	}
 }
@@ -148,7 +150,8 @@ func runDamage(t *testing.T, shop *savedShop, role string, victim int, check fun
 			if err := s.start(t); err != nil {
 				lines := strings.Split(strings.TrimSpace(err.Error()), "\n")
 				message := strings.ReplaceAll(lines[len(lines)-1], s.nodes[victim].Dir, "DIR")
-				if t.Log("the node stops:", message); clickData.MatchString(c.file) || !adviceToOperator.MatchString(message) {
+				t.Log("the node stops:", message)
+				if clickData.MatchString(c.file) || !adviceToOperator.MatchString(message) {
 					t.Fatal("want a node that runs, or advice about its identity or its Raft state")
 				}
 				return

@@ -45,7 +45,8 @@ func (n *Node) beginInitialSync() (err error) {
 	}
 	// A loopback address is the default for a single node, which shouldn't have to wait.
 	n.awaitsStrangers.Store(n.mayHaveLostCluster() && !raftstore.IsLoopback(n.advertise))
-	if n.gate = newVisitorGate(); !n.neverSynced && !n.awaitsStrangers.Load() {
+	n.gate = newVisitorGate()
+	if !n.neverSynced && !n.awaitsStrangers.Load() {
 		n.gate.open()
 	}
 	return err

@@ -74,7 +74,8 @@ func waitForOrders(n *inprocess.Node, want ...string) {
 	n.WaitFor("the orders", func() bool {
 		var page api.ConversionPage
 		_, text := n.Try("GET", "/v1/conversions", "")
-		if got = nil; json.Unmarshal([]byte(text), &page) != nil {
+		got = nil
+		if json.Unmarshal([]byte(text), &page) != nil {
 			return false
 		}
 		for _, c := range page.Conversions {

@@ -57,7 +57,8 @@ func (s *Store) writeBackup(ctx context.Context, to io.Writer, tx *bbolt.Tx, st 
 	settings := bucketMeta.of(tx).Get([]byte(keySettings))
 
 	h := streamHeader{applied: st.applied, term: st.term}
-	if h.counts[bucketMeta] = 1; settings != nil {
+	h.counts[bucketMeta] = 1
+	if settings != nil {
 		h.counts[bucketMeta]++
 	}
 	dated := st.level >= levelCredit // Earlier versions reject the record.

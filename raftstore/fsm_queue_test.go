@@ -136,7 +136,8 @@ func TestAppliedEntriesAreNotQueued(t *testing.T) {
 	if responses := q.ApplyBatch(logs[:10]); len(responses) != 10 || len(q.batches) != 0 {
 		t.Errorf("10 applied entries got %d responses, and %d batches are queued; want 10 and none", len(responses), len(q.batches))
 	}
-	if q.ApplyBatch(logs[5:11]); len(q.batches) != 1 {
+	q.ApplyBatch(logs[5:11])
+	if len(q.batches) != 1 {
 		t.Error("a batch that ends with a new entry was not queued")
 	}
 }

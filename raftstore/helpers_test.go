@@ -261,7 +261,8 @@ func randomCommands(seed uint64, n int) []command {
 			out[i] = putLink{link: someLink(), pre: Precondition{IfAbsent: true}, requestKey: fmt.Sprint(rnd.IntN(9)), request: [32]byte{byte(rnd.IntN(2))}}
 		case 4:
 			from, to, pre := someLink().Key(), someLink().Key(), pre()
-			if out[i] = (deleteLink{key: from, pre: pre}); i%2 == 0 {
+			out[i] = (deleteLink{key: from, pre: pre})
+			if i%2 == 0 {
 				out[i] = renameLink{from: from, to: to, pre: pre, keepOld: i%4 == 0}
 			}
 		case 5, 6:

@@ -92,7 +92,8 @@ func newHistoryCursor(tx *bbolt.Tx, links *bbolt.Bucket) *historyCursor {
 }
 
 func (c *historyCursor) setVersion(key, value []byte) (err error) {
-	if c.versionKey, c.versionValue, c.linkKey = key, value, nil; key != nil {
+	c.versionKey, c.versionValue, c.linkKey = key, value, nil
+	if key != nil {
 		c.linkKey, _, err = history.SplitVersionKey(key)
 	}
 	return err

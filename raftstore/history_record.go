@@ -60,7 +60,8 @@ func (tx *applyTx) markUndone(c *history.Change) error {
 		if err := tx.putChange(undone); err != nil {
 			return err
 		}
-		if id = undone.Undoes; by == 0 {
+		id = undone.Undoes
+		if by == 0 {
 			by = undone.ID
 		} else {
 			by = 0
@@ -85,7 +86,8 @@ func (tx *applyTx) recordLinkChange(key []byte, before, after *link.Link) error 
 	if c == nil || before == nil && after == nil {
 		return nil
 	}
-	if tx.changeDirty = true; tx.multiCommand && tx.alreadyRecorded(c, key, before) {
+	tx.changeDirty = true
+	if tx.multiCommand && tx.alreadyRecorded(c, key, before) {
 		return nil // Keep the version that was saved by the first write.
 	}
 	switch {
@@ -96,7 +98,8 @@ func (tx *applyTx) recordLinkChange(key []byte, before, after *link.Link) error 
 	default:
 		c.Updated++
 	}
-	if c.AddLink(key); before == nil {
+	c.AddLink(key)
+	if before == nil {
 		return nil
 	}
 	return tx.putVersion(c.ID, key, before)

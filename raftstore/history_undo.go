@@ -251,7 +251,8 @@ func (u *undo) plan(k link.Key, r revert) error {
 		u.result.Updated++
 		name(&u.result.UpdatedKeys)
 	}
-	if u.total++; u.total == 1 {
+	u.total++
+	if u.total == 1 {
 		u.domain = k.Domain
 	} else if u.domain != k.Domain {
 		u.domain = ""

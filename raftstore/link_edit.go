@@ -107,7 +107,8 @@ func (s *Store) replaceKeepingNewer(ctx context.Context, domain string, next fun
 		if links, after, err = next(after); err != nil {
 			return EditResult{}, err
 		}
-		if more = after != nil; len(links) > 0 {
+		more = after != nil
+		if len(links) > 0 {
 			res, err := r.stage(ctx, links)
 			if err == nil && res.Refused > 0 {
 				err = ErrTooManyRegexes

@@ -32,7 +32,8 @@ func (s *Store) assignVariantIDs(l *link.Link) (assigned *link.Link, revision ui
 	if err := s.checkMemberLevels(levelLedger); err != nil {
 		// Older members can store the link if only the IDs of removed variants are lost.
 		assigned = new(*assigned)
-		if assigned.NextVariantID = 0; assigned.HasVariantIdentities() {
+		assigned.NextVariantID = 0
+		if assigned.HasVariantIdentities() {
 			return nil, 0, fmt.Errorf("name, reorder or remove variants of %q (a weight of 0 works already): %w", l.Slug, err)
 		}
 	}

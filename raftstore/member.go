@@ -313,7 +313,8 @@ func (p *promoter) promote(m Member) error {
 		p.caughtUp[m.ID] = 0
 		return err
 	}
-	if p.caughtUp[m.ID]++; p.caughtUp[m.ID] < promotionChecks {
+	p.caughtUp[m.ID]++
+	if p.caughtUp[m.ID] < promotionChecks {
 		return nil
 	}
 	if err := s.options.BeforePromote(ctx, m); err != nil {

@@ -324,7 +324,8 @@ func TestLimitsAndBatches(t *testing.T) {
 	for i := range uint64(20) {
 		st := leases.Statement{Session: i / 8 * 10, Replaces: (i/8 - 1) * 10, Items: []leases.Item{{Link: 1, Used: i, Returned: i % 3, Want: i, Need: i + 1}}}
 		st.Session++
-		if st.Replaces++; i < 8 {
+		st.Replaces++
+		if i < 8 {
 			st.Replaces = 0
 		}
 		logs = append(logs, entryAt(uint64(len(logs)+2), epoch.Add(time.Duration(i)*time.Second), limits.Report{From: string(rune('a' + i%2)), Statement: st}))

@@ -322,7 +322,8 @@ func (g *gate) busy() bool {
 func (g *gate) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.active--; g.closed && g.active == 0 {
+	g.active--
+	if g.closed && g.active == 0 {
 		close(g.idle)
 	}
 }

@@ -132,7 +132,8 @@ func (l *raftLogger) Log(level hclog.Level, msg string, args ...any) {
 		if suppressed > 0 {
 			attrs = append(attrs, "repeated", suppressed)
 		}
-		if to = slog.LevelWarn; level == hclog.Error && !isRoutineError(msg) {
+		to = slog.LevelWarn
+		if level == hclog.Error && !isRoutineError(msg) {
 			to = slog.LevelError
 		}
 	}

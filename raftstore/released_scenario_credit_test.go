@@ -41,7 +41,8 @@ func (c *scenario) describeMoney(u *stores.Update) {
 		if c.rnd.IntN(8) == 0 {
 			u.Payment.Disputes = []stores.Dispute{{ID: fmt.Sprint("dp_", c.rnd.IntN(2)), Amount: "40.00", Currency: "USD"}}
 		}
-		if u.Payment.Latest, u.Payment.LatestAt = u.Payment.Refunded, c.now().Unix(); c.rnd.IntN(8) == 0 {
+		u.Payment.Latest, u.Payment.LatestAt = u.Payment.Refunded, c.now().Unix()
+		if c.rnd.IntN(8) == 0 {
 			u.Payment.Failed = []stores.FailedRefund{{ID: fmt.Sprint("re_", c.rnd.IntN(2)), Amount: "10.00", Failed: c.now().Unix()}}
 		}
 	}

@@ -240,7 +240,8 @@ func (d *Difference) add(kind diffKind, key, live, next []byte, limit int) error
 		if err != nil {
 			return err
 		}
-		if to = &d.UpdatedKeys; a.Same(b) {
+		to = &d.UpdatedKeys
+		if a.Same(b) {
 			kind, to = diffNone, nil
 		}
 	}

@@ -204,7 +204,8 @@ func TestDryRunSaysWhatCommitDoes(t *testing.T) {
 		t.Errorf("dry run: %+v, %v; want %+v", d, err, want)
 	}
 	got, err := r.Commit(t.Context())
-	if want.Index = got.Index; err != nil || got != want {
+	want.Index = got.Index
+	if err != nil || got != want {
 		t.Errorf("commit: %+v, %v; want %+v", got, err, want)
 	}
 }

@@ -123,7 +123,8 @@ func (m *replaceModel) commit(t *testing.T, s *Store, at time.Time) string {
 			t.Fatalf("commit: %v, want ErrEmptyReplacement", r.rejection)
 		}
 	default:
-		if want.Index = r.index; r.rejection != nil || r.replaced != want {
+		want.Index = r.index
+		if r.rejection != nil || r.replaced != want {
 			t.Fatalf("commit: %+v, %v; want %+v", r.replaced, r.rejection, want)
 		}
 		m.checkSwapped(t, s, before)

@@ -363,7 +363,8 @@ func (tx *applyTx) conflict() (*ConflictError, error) {
 	e := &ConflictError{}
 	c := tx.dirtyKeys.Cursor()
 	for b, _ := c.First(); b != nil; b, _ = c.Next() {
-		if e.Total++; e.Total > maxConflicts {
+		e.Total++
+		if e.Total > maxConflicts {
 			continue
 		}
 		k, err := link.DecodeKey(b)

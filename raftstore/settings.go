@@ -206,7 +206,8 @@ func decodeWithRevision(key, value []byte, v any) (revision uint64, err error) {
 		return 0, err
 	}
 	d := newDecoder(body)
-	if revision = d.Uvarint("revision"); d.Err() != nil {
+	revision = d.Uvarint("revision")
+	if d.Err() != nil {
 		return 0, d.Err()
 	}
 	return revision, decodeJSON(d.Rest(), v)

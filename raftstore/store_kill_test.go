@@ -149,7 +149,8 @@ func checkOneSet(t *testing.T, dir string, least int, acked map[string]bool) {
 	}
 	target, _ := find(s, "/common/0000")
 	g := 0
-	if fmt.Sscanf(target, "https://example.com/g%d/0", &g); g < least {
+	fmt.Sscanf(target, "https://example.com/g%d/0", &g)
+	if g < least {
 		t.Errorf("generation %d was acknowledged, now there is %q", least, target)
 	}
 	for slug := range acked {

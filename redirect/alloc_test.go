@@ -205,7 +205,8 @@ func BenchmarkLoopback(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
-			if line = ""; len(raw) == 2 {
+			line = ""
+			if len(raw) == 2 {
 				line = "\r\n"
 			}
 		}

@@ -136,7 +136,8 @@ func (b *batch) flush(l *loop) {
 		for len(e.in) > 0 || b.read(l, &e) {
 			now := time.Now()
 			b.out = b.out[:0]
-			if b.respond(&e, now); !b.send(l, &e, now) {
+			b.respond(&e, now)
+			if !b.send(l, &e, now) {
 				break
 			}
 		}
@@ -199,7 +200,8 @@ func writeResponses(c *conn, out []byte, last bool) (unsent []byte, err error) {
 	default:
 		s.corked = last
 		_, err = c.tls.Write(out)
-		if s.corked = false; err == nil && last {
+		s.corked = false
+		if err == nil && last {
 			err = c.tls.CloseWrite()
 		}
 	}

@@ -85,7 +85,8 @@ func TestBatchKeepsResponsesSeparate(t *testing.T) {
 			case 2:
 				all.WriteString(request("GET", "/panic"))
 			}
-			if c.send(all.String()); i%3 == 0 {
+			c.send(all.String())
+			if i%3 == 0 {
 				if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 					t.Fatal(err)
 				}

@@ -161,7 +161,8 @@ func (e *endpointExchange) read(s *Server, head []byte, body Body) fault {
 	n, err := io.Copy(req.BodyWriter(), io.LimitReader(body, limit+1))
 	if n > limit && err == nil && bodyLimit(&req.Header) == MaxStoreBody {
 		size, timeout := s.reserveBody(&e.conn, &req.Header, -1)
-		if limit = int64(size); timeout > 0 {
+		limit = int64(size)
+		if timeout > 0 {
 			body.Extend(timeout)
 		}
 		var more int64
@@ -195,7 +196,8 @@ func (x *Session) begin() (accepted int64, ok bool) {
 func (x *Session) end() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.active--; x.active == 0 {
+	x.active--
+	if x.active == 0 {
 		x.conn.lastResponse.Store(x.conn.registry.stamp(time.Now()))
 		x.conn.state.CompareAndSwap(connActive, connIdle)
 	}

@@ -60,9 +60,12 @@ func (s *Server) Explain(q explain.Input, t Overrides) (explain.Explanation, err
 	s.describeVisitor(r)
 	if !s.isForSite(r) || s.bypassesSite(r.target.path) {
 		s.decideDryRun(r)
-	} else if s.decideSiteDryRun(r); r.status == 0 {
-		return explain.Explanation{}, &explain.InputError{Field: "url", Value: q.URL,
-			Want: "a URL that a visitor follows; this is the API of the partner page or the console, whose response depends on who is signed in"}
+	} else {
+		s.decideSiteDryRun(r)
+		if r.status == 0 {
+			return explain.Explanation{}, &explain.InputError{Field: "url", Value: q.URL,
+				Want: "a URL that a visitor follows; this is the API of the partner page or the console, whose response depends on who is signed in"}
+		}
 	}
 	r.click.Status = r.status
 	a := r.explanation(s)

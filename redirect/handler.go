@@ -50,7 +50,8 @@ func (s *Server) respond(ctx *fasthttp.RequestCtx, c *conn, r *request, now time
 	if s.serveReserved(ctx, c, r) {
 		return
 	}
-	if r.now = now; s.options.Now != nil {
+	r.now = now
+	if s.options.Now != nil {
 		r.now = s.options.Now()
 	}
 	r.judged, c.judged = c.judged, nil
@@ -113,7 +114,8 @@ func (s *Server) decideAndRecord(c *conn, r *request) (logged bool) {
 		r.secrets = s.options.Secrets()
 	}
 	s.identify(c, r)
-	if s.decide(r); r.mustWait {
+	s.decide(r)
+	if r.mustWait {
 		return false
 	}
 	if logged = s.record(r); !logged {

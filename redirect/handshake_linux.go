@@ -36,7 +36,8 @@ func newHandshake() *handshake {
 	h.resume, h.stop = iter.Pull(func(yield func(struct{}) bool) {
 		for h.yield = yield; ; {
 			h.run(h.conn)
-			if h.conn = nil; !yield(struct{}{}) {
+			h.conn = nil
+			if !yield(struct{}{}) {
 				return
 			}
 		}

@@ -15,7 +15,8 @@ import (
 func (s *Server) identify(c *conn, r *request) {
 	r.client = s.clientAddr(c, r)
 	r.proxied = c.trusted
-	if r.click.IP = c.masked; r.client != c.peer {
+	r.click.IP = c.masked
+	if r.client != c.peer {
 		r.ip = s.masker.Append(r.ip[:0], r.client)
 		r.click.IP = r.ip
 	}

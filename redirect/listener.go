@@ -110,7 +110,8 @@ func (l *listener) accept() (*conn, error) {
 			continue
 		}
 		if err == nil && l.remaining > 0 {
-			if l.remaining--; l.remaining == 0 {
+			l.remaining--
+			if l.remaining == 0 {
 				_ = l.Close() // the accepted connection is still served
 			}
 		}

@@ -113,7 +113,8 @@ func (s *Server) findNear(r *request) bool {
 		r.cleanPath = appendClean(r.cleanPath[:0], path)
 		path = r.cleanPath
 		if !reserved(path) && links.Find(r.host, path, m) && !m.Default {
-			if r.takeNear(); !r.match.CatchAll() {
+			r.takeNear()
+			if !r.match.CatchAll() {
 				return true
 			}
 		}

@@ -59,8 +59,11 @@ func (s *Server) decide(r *request) {
 	}
 	if m.MaxClicks == 0 || s.options.Limits == nil {
 		s.judge(r)
-	} else if s.judgeLimited(r); r.mustWait {
-		return
+	} else {
+		s.judgeLimited(r)
+		if r.mustWait {
+			return
+		}
 	}
 	now := r.now.UnixNano()
 	switch {
@@ -282,7 +285,8 @@ func (r *request) endsByRule() bool {
 	}
 	r.fillFacts()
 	rule, target := r.match.Plan.Rule(&r.facts)
-	if r.click.Rule = rule; rule < 0 {
+	r.click.Rule = rule
+	if rule < 0 {
 		return false
 	}
 	r.redirect(stageRules, target)

@@ -30,7 +30,8 @@ func (s *Server) respondPlain(c *conn, w *plainBuffers, b []byte, now time.Time,
 	}
 	r := &w.request
 	r.secure = c.tls != nil
-	if r.now = now; s.options.Now != nil {
+	r.now = now
+	if s.options.Now != nil {
 		r.now = s.options.Now()
 	}
 	logged := s.decideAndRecord(c, r)

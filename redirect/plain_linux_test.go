@@ -36,7 +36,8 @@ func TestPlainRequestsBypassFasthttp(t *testing.T) {
 	} {
 		c := n.dial().send(get + other + get)
 		c.readHead()
-		if c.readResponse(other[:4]); n.FasthttpConns() != 1 {
+		c.readResponse(other[:4])
+		if n.FasthttpConns() != 1 {
 			t.Errorf("%q is not left to fasthttp", other)
 		}
 		c.readResponse("GET") // the response to the third request
@@ -87,7 +88,8 @@ func TestMaxRequestsPerConnection(t *testing.T) {
 		}
 		last = strings.Contains(c.readHead(), "\r\nConnection: close\r\n")
 	}
-	if c.expectClosed(); responses != 10_000 {
+	c.expectClosed()
+	if responses != 10_000 {
 		t.Errorf("the connection ended after %d answers, want 10,000", responses)
 	}
 }

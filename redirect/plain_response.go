@@ -46,7 +46,8 @@ func (s *Server) appendResponse(dst []byte, r *request, now time.Time, logged, l
 	if last {
 		dst = append(dst, "Connection: close\r\n"...)
 	}
-	if dst = append(dst, "\r\n"...); page != nil {
+	dst = append(dst, "\r\n"...)
+	if page != nil {
 		dst = append(dst, page.body...) // A plain request is never a HEAD request.
 	}
 	return dst

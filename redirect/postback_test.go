@@ -113,7 +113,8 @@ func TestPostbackExpectContinue(t *testing.T) {
 	c := n.dial()
 	for i := range 3 {
 		head, _, _ := strings.Cut(formPost("", body, "Expect: 100-continue"), body)
-		if c.send(head); i == 2 {
+		c.send(head)
+		if i == 2 {
 			c.send(body) // send the body without waiting
 		}
 		if got := c.readHead(); got != "HTTP/1.1 100 Continue\r\n\r\n" {

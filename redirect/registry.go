@@ -102,7 +102,8 @@ func (r *registry) closeIdlest(among connSet) bool {
 		if last != 0 && c.state.Load() == connIdle && (idlest == nil || last < since) {
 			idlest, since = c, last
 		}
-		if seen++; seen == evictionSample {
+		seen++
+		if seen == evictionSample {
 			break
 		}
 	}

@@ -69,7 +69,8 @@ type pausingConn struct {
 }
 
 func (c *pausingConn) Write(b []byte) (int, error) {
-	if c.writes++; c.writes == 2 {
+	c.writes++
+	if c.writes == 2 {
 		close(c.reached)
 		<-c.release
 	}

@@ -22,10 +22,12 @@ func TestOnlyASignedInRequestGivesPriorityUnderOverload(t *testing.T) {
 	n := start(t, redirect.Options{Site: consoleSite{}})
 	c := n.dial()
 	const rest = " HTTP/1.1\r\nHost: h\r\nX-Forwarded-Proto: https\r\n\r\n"
-	if c.send("GET /_/console/" + rest).readResponse("GET"); n.HasPriority("127.0.0.1") {
+	c.send("GET /_/console/" + rest).readResponse("GET")
+	if n.HasPriority("127.0.0.1") {
 		t.Error("a stranger has priority")
 	}
-	if c.send("GET /_/console/v1/links" + rest).readResponse("GET"); !n.HasPriority("127.0.0.1") {
+	c.send("GET /_/console/v1/links" + rest).readResponse("GET")
+	if !n.HasPriority("127.0.0.1") {
 		t.Error("someone who is signed in has no priority")
 	}
 }

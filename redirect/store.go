@@ -188,7 +188,8 @@ func (b *bodyBudget) addSender(addr netip.Addr) {
 	if b.senders == nil {
 		b.senders = map[netip.Addr]time.Time{}
 	}
-	if b.senders[addr] = time.Now(); len(b.senders) <= maxKnownSenders {
+	b.senders[addr] = time.Now()
+	if len(b.senders) <= maxKnownSenders {
 		return
 	}
 	oldest := addr

@@ -137,10 +137,12 @@ func TestStrangersCannotCrowdOutAKnownStore(t *testing.T) {
 func TestOnlyAValidEventGivesPriorityUnderOverload(t *testing.T) {
 	n := startWithStores(t)
 	c := n.dial()
-	if c.send(storePost("HTTP/1.1", 2)).readResponse("POST"); n.HasPriority("127.0.0.1") {
+	c.send(storePost("HTTP/1.1", 2)).readResponse("POST")
+	if n.HasPriority("127.0.0.1") {
 		t.Error("an event without a valid signature gives priority")
 	}
-	if c.send(storeHead("HTTP/1.1", signed, "Content-Length: 0")).readResponse("POST"); !n.HasPriority("127.0.0.1") {
+	c.send(storeHead("HTTP/1.1", signed, "Content-Length: 0")).readResponse("POST")
+	if !n.HasPriority("127.0.0.1") {
 		t.Error("a valid event gives no priority")
 	}
 }
@@ -152,7 +154,8 @@ func TestStoresLearnOfEventsThatAreTooLarge(t *testing.T) {
 	for _, request := range []string{
 		storeHead("HTTP/1.1", tooLong), storeHead("HTTP/1.1", tooLong, "Expect: 100-continue"), storeHead("HTTP/1.1", "Transfer-Encoding: chunked") + "400001\r\n",
 	} {
-		if n.dial().send(request).readResponse("POST"); len(stores.refusals) != 1 {
+		n.dial().send(request).readResponse("POST")
+		if len(stores.refusals) != 1 {
 			t.Fatalf("%q was reported %d times, want once", request, len(stores.refusals))
 		}
 		if got, want := <-stores.refusals, "shop: the event is larger than 4 MiB"; got != want {

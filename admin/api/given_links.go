@@ -19,7 +19,8 @@ const maxExamples = 5
 
 // Add counts a link.
 func (g *GivenLinks) Add(domain, slug string) {
-	if g.Links++; len(g.Examples) == maxExamples {
+	g.Links++
+	if len(g.Examples) == maxExamples {
 		return
 	}
 	if domain != link.AnyDomain {

@@ -57,7 +57,8 @@ func (m *TableMapping) Override(other *TableMapping) {
 	m.SkipColumns = append(slices.DeleteFunc(m.SkipColumns, isMentioned), other.SkipColumns...)
 	m.Columns, m.Statuses = overrideKeys(m.Columns, other.Columns), overrideKeys(m.Statuses, other.Statuses)
 	m.Currency, m.Dates, m.Decimal = cmp.Or(other.Currency, m.Currency), cmp.Or(other.Dates, m.Dates), cmp.Or(other.Decimal, m.Decimal)
-	if m.IgnoreTotals = m.IgnoreTotals || other.IgnoreTotals; len(other.TotalLabels) > 0 {
+	m.IgnoreTotals = m.IgnoreTotals || other.IgnoreTotals
+	if len(other.TotalLabels) > 0 {
 		m.TotalLabels = other.TotalLabels
 	}
 }

@@ -149,7 +149,8 @@ func (p *plan) record(old, l *link.Link) {
 }
 
 func (p *plan) reject(k link.Key, err error) {
-	if p.result.Rejected++; len(p.result.Errors) < api.MaxListed {
+	p.result.Rejected++
+	if len(p.result.Errors) < api.MaxListed {
 		name := api.NameOf(k)
 		name.Error = err.Error()
 		p.result.Errors = append(p.result.Errors, name)

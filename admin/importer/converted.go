@@ -80,7 +80,8 @@ func (in *Importer) holdPattern(it linkfile.Item) {
 // called after resolveSuspects, so that respellings are tried before patterns.
 func (in *Importer) resolvePatterns() error {
 	patterns := in.patterns
-	if in.patterns = nil; len(patterns) == 0 {
+	in.patterns = nil
+	if len(patterns) == 0 {
 		return nil
 	}
 	if err := in.completeTally(); err != nil {

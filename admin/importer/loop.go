@@ -183,7 +183,8 @@ func (in *Importer) holdSuspect(s *suspect) {
 // It must be called after the last item of the file.
 func (in *Importer) resolveSuspects() error {
 	suspects := in.suspects
-	if in.suspects = nil; len(suspects) == 0 {
+	in.suspects = nil
+	if len(suspects) == 0 {
 		return nil
 	}
 	if err := in.completeTally(); err != nil {

@@ -208,7 +208,8 @@ func (in *Importer) mergePartialBatch(ctx context.Context, b *batch) (finish fun
 	done := func(err error) func() error {
 		for i, l := range b.links {
 			winner := last[l.Key()]
-			if total.Outcomes[i] = total.Outcomes[winner]; linkErrs[winner] != nil {
+			total.Outcomes[i] = total.Outcomes[winner]
+			if linkErrs[winner] != nil {
 				linkErrs[i] = linkErrs[winner]
 			}
 		}
@@ -237,7 +238,8 @@ func (in *Importer) mergePartialBatch(ctx context.Context, b *batch) (finish fun
 		total.Index = max(total.Index, res.Index)
 		pending = pending[:0]
 		for n, o := range res.Outcomes {
-			if total.Outcomes[indexes[n]] = o; o == raftstore.OutcomeStale {
+			total.Outcomes[indexes[n]] = o
+			if o == raftstore.OutcomeStale {
 				pending = append(pending, indexes[n])
 			}
 		}

@@ -48,7 +48,8 @@ func (in *Importer) reportDuplicate(it linkfile.Item, line uint32, same bool) {
 		in.warn(it, duplicateLineError(line))
 		return
 	}
-	if in.duplicateRows.Times++; in.duplicateRows.Times == 1 {
+	in.duplicateRows.Times++
+	if in.duplicateRows.Times == 1 {
 		in.duplicateRows.Line, in.duplicateRows.Slug, in.duplicateRows.Notice = it.Line, api.Clip(it.Slug), fmt.Sprintf("the same row is also on line %d, and counts once", line)
 	}
 }

@@ -102,7 +102,8 @@ func describeLink(l *link.Link) string {
 		s += " // " + l.Note
 	}
 	for i, r := range l.Rules {
-		if s += ","; i == 0 {
+		s += ","
+		if i == 0 {
 			s = strings.TrimSuffix(s, ",")
 		}
 		if r.When.Country != nil {

@@ -215,7 +215,8 @@ func (r *ndjsonDecoder) readObject(buf []byte) (object []byte, line int, err err
 				r.inArray = c == '[' || r.inArray && c != ']'
 				continue
 			}
-			if line = r.Line; c != '{' {
+			line = r.Line
+			if c != '{' {
 				return nil, 0, &entry.FormatError{Line: line, Problem: fmt.Sprintf("%q is between the objects", c)}
 			}
 		}

@@ -69,7 +69,8 @@ func List(ctx context.Context, store Store, q Query) (Page, error) {
 	var p position
 	err = q.scan(ctx, store, func(o *link.Outline) error {
 		page.Total++
-		if p.set(q.Order, o); after == nil || p.compare(after) > 0 {
+		p.set(q.Order, o)
+		if after == nil || p.compare(after) > 0 {
 			first.offer(&p, o.Encoded())
 		}
 		return nil

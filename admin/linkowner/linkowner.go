@@ -51,7 +51,8 @@ func (x *index) owners(l *link.Link) (names []string) {
 	slices.Sort(candidates)
 	for _, i := range slices.Compact(candidates) {
 		if e := &x.ranked[i]; e.Value.MatchesLink(l) {
-			if names = append(names, e.Name); len(e.Value.Params) == 0 {
+			names = append(names, e.Name)
+			if len(e.Value.Params) == 0 {
 				break // No click is left for the others.
 			}
 		}
@@ -90,7 +91,8 @@ func (t *Tally) Add(old, l *link.Link) {
 		if t.given[name] == nil {
 			t.given[name] = &api.GivenLinks{Partner: name}
 		}
-		if t.given[name].Add(l.Domain, l.Slug); len(t.counted) < maxCounted {
+		t.given[name].Add(l.Domain, l.Slug)
+		if len(t.counted) < maxCounted {
 			t.counted[l.Key()] = true
 		}
 	}

@@ -83,13 +83,15 @@ func (c *Coordinator) planCosts() (*costPlan, error) {
 		labels, step := c.unmatchedRow(&list[i], &split.Cost)
 		row := reports.CostRow{Step: step, Currency: split.Currency, Amount: amount}
 		for j, label := range labels {
-			if row.Label = label; j == 0 {
+			row.Label = label
+			if j == 0 {
 				total = append(total, row)
 			}
 			rows = append(rows, row)
 		}
 	}
-	if plan.Costs = kept; len(rows) > 0 {
+	plan.Costs = kept
+	if len(rows) > 0 {
 		plan.unmatched = reports.ResultOfCosts(c.q.Sample, rows, total)
 	}
 	return plan, nil

@@ -62,7 +62,8 @@ type rowSums struct {
 // appendTo appends the sums that receive the postings of p to dst. byPartner is true if the row counts
 // only the clicks of p's partner.
 func (s *rowSums) appendTo(dst []*conversions.Totals, p *conversions.Group, byPartner bool) []*conversions.Totals {
-	if dst = append(dst, &s.all); p.ByCoupon() {
+	dst = append(dst, &s.all)
+	if p.ByCoupon() {
 		dst = append(dst, &s.coupon)
 	}
 	switch {

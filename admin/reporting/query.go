@@ -145,7 +145,8 @@ const maxCompareDays = 400
 // ParseCompare sets the period to compare with: "previous" for the preceding period of the same
 // length, or a number of days such as "7d" for the same times that many days earlier.
 func (q *Query) ParseCompare(text string) error {
-	if q.Compared = text != ""; text == "" || text == "previous" {
+	q.Compared = text != ""
+	if text == "" || text == "previous" {
 		return nil
 	}
 	number, ok := strings.CutSuffix(text, "d")

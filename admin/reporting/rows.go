@@ -166,7 +166,8 @@ func measureColumns(rows []api.ReportRow) (columns []measureColumn) {
 			return strconv.FormatFloat(*ratio(c), 'f', -1, 64)
 		}})
 	}
-	if addAmounts("commission", func(c *api.ReportCounts) map[string]string { return c.Commission }); len(columns) > 0 {
+	addAmounts("commission", func(c *api.ReportCounts) map[string]string { return c.Commission })
+	if len(columns) > 0 {
 		addAmounts("net_profit", func(c *api.ReportCounts) map[string]string { return c.NetProfit })
 	}
 	if slices.ContainsFunc(rows, func(r api.ReportRow) bool { return r.ConversionRate != nil && r.Conversions > 0 }) {

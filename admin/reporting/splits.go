@@ -103,7 +103,8 @@ func compareVariants(l *link.Link, counts map[int]api.VariantResult, complete bo
 		return result
 	}
 	leader, worst := compared[0], 0.0
-	if result.Leader = &leader.ID; !complete {
+	result.Leader = &leader.ID
+	if !complete {
 		return result
 	}
 	for _, v := range compared[1:] {

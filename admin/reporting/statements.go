@@ -78,7 +78,8 @@ func DescribeHistory(list []statements.Statement, hideStaff bool) api.StatementH
 	var owed statements.Owed
 	for i := range list {
 		st := &list[i]
-		if total.Add(&st.Totals); st.Payment == nil {
+		total.Add(&st.Totals)
+		if st.Payment == nil {
 			owed.Add(&st.Totals)
 			owed.Months = append(owed.Months, st.Month)
 		}
@@ -117,10 +118,12 @@ func DescribeLines(page *statements.Page, now time.Time) []api.StatementLine {
 // omits the name of the reviewer.
 func DescribeCommission(c *api.Conversion, e *conversions.Entry, hideStaff bool) {
 	current, terms := e.Current(), e.Commission
-	if c.NetProfit = c.Payout; current.Status == conversions.Rejected {
+	c.NetProfit = c.Payout
+	if current.Status == conversions.Rejected {
 		c.NetProfit = "0"
 	}
-	if c.ReviewReasons = append([]string{}, e.ReviewReasons()...); e.InReview() {
+	c.ReviewReasons = append([]string{}, e.ReviewReasons()...)
+	if e.InReview() {
 		c.Review = api.ReviewPending
 	}
 	if terms == nil {
@@ -139,7 +142,8 @@ func DescribeCommission(c *api.Conversion, e *conversions.Entry, hideStaff bool)
 	if terms.Decision == conversions.Undecided {
 		return
 	}
-	if c.Review, c.ReviewedAt = api.ReviewApproved, &terms.Reviewed; terms.Decision == conversions.Declined {
+	c.Review, c.ReviewedAt = api.ReviewApproved, &terms.Reviewed
+	if terms.Decision == conversions.Declined {
 		c.Review = api.ReviewRejected
 	}
 	if !hideStaff {

@@ -85,7 +85,8 @@ func RecordFilter(store Store, known Partners, ledger EntryFinder, binding *raft
 		number := click.LinkOf(payload)
 		if _, known := links[number]; !known && number != 0 {
 			l, err := store.LinkByNumber(number)
-			if links[number] = l; err != nil {
+			links[number] = l
+			if err != nil {
 				links[number] = nil
 			}
 		}

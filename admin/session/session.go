@@ -79,7 +79,8 @@ func (s *Service) describe(t raftstore.Token) Session {
 	if used, ok := s.Used.Get(t.ID); ok && used.After(v.LastUsed) {
 		v.LastUsed = used
 	}
-	if v.Expires = t.ExpiresAt; !v.IsLink {
+	v.Expires = t.ExpiresAt
+	if !v.IsLink {
 		v.Expires = v.LastUsed.Add(IdleLifetime)
 	}
 	return v

@@ -128,7 +128,8 @@ func AppendConversion(dst []byte, c *Conversion) []byte {
 	}
 	e.uint(conversionSince, uint64(max(c.SinceClick.Milliseconds(), 0)))
 	e.uint(conversionScore, uint64(max(c.Score, 0)))
-	if e.reasons(c.Reasons); e.has&hasReasons != 0 {
+	e.reasons(c.Reasons)
+	if e.has&hasReasons != 0 {
 		e.has = e.has&^hasReasons | conversionReasons
 	}
 	if c.Origin != nil {
@@ -221,7 +222,8 @@ func (c *Conversion) AppendJSON(dst []byte, node string, offset uint64) []byte {
 	dst = append(append(dst, `,"verdict":"`...), c.Verdict.String()...)
 	dst = strconv.AppendInt(append(dst, `","score":`...), int64(c.Score), 10)
 	dst = appendReasons(append(dst, `,"reasons":`...), c.Reasons)
-	if dst = appendOriginJSON(dst, c.Origin); credited {
+	dst = appendOriginJSON(dst, c.Origin)
+	if credited {
 		dst = c.Credit.appendJSON(dst)
 	}
 	return append(dst, '}')

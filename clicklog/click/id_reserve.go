@@ -86,7 +86,8 @@ func (g *IDs) Reserve(now time.Time) error {
 	if err := g.save(next); err != nil {
 		return fmt.Errorf("reserve click ids: %w", err)
 	}
-	if g.saved = next; taken.From == limit {
+	g.saved = next
+	if taken.From == limit {
 		s.limit.Store(taken.To)
 	} else {
 		// Concurrent calls of Append may still take ticks from the old series, which remain reserved.

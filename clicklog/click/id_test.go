@@ -82,7 +82,8 @@ func TestEveryChangedBitIsRefused(t *testing.T) {
 	for i := range text {
 		for _, c := range base32hex {
 			forged := bytes.Clone(text)
-			if forged[i] = byte(c); bytes.Equal(forged, text) {
+			forged[i] = byte(c)
+			if bytes.Equal(forged, text) {
 				continue
 			}
 			if id, err := ParseID(forged); err != nil || id.Verify(idKey.Secret) {
@@ -189,7 +190,8 @@ func TestIDsFollowACorrectedClock(t *testing.T) {
 		p := &process{node: 1, clock: time.Unix(1_800_000_000, 0)}
 		p.start(t)
 		for _, jump := range []time.Duration{8760 * time.Hour, -8760 * time.Hour, time.Hour, -time.Hour, 2 * time.Hour} {
-			if p.clock = p.clock.Add(jump + time.Minute); restart {
+			p.clock = p.clock.Add(jump + time.Minute)
+			if restart {
 				p.start(t)
 			}
 			if got := TickTime(p.tick(t)); !got.Equal(p.clock) {

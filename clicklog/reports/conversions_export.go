@@ -140,7 +140,8 @@ func (x *conversionExport) readLog(ctx context.Context, log *clicklog.Log, inPar
 			if click.RecordType(record.Payload) != click.TypeConversion {
 				continue
 			}
-			if e.Decode(record); !e.Valid {
+			e.Decode(record)
+			if !e.Valid {
 				continue
 			}
 			used, err := x.sink.Logged(&e.Conversion)

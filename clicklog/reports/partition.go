@@ -126,7 +126,8 @@ func (m *costMatcher) partition(p *partitions) {
 	keys := make([]int64, len(m.slots.Numbers))
 	for id, slot := range m.slots.Numbers {
 		at, found := slices.BinarySearch(bounds, columns.Slot(slot))
-		if keys[id] = int64(at); found {
+		keys[id] = int64(at)
+		if found {
 			keys[id]++
 		}
 	}

@@ -69,7 +69,8 @@ func (r *report) plan(p *columns.Part) (s *scanPlan, err error) {
 	if r.q.By != "" {
 		s.value = column(r.q.By)
 	}
-	if s.slot = column(columns.Slots); r.q.Labels != nil {
+	s.slot = column(columns.Slots)
+	if r.q.Labels != nil {
 		s.link = column(columns.Links)
 	}
 	for _, f := range r.q.Filters {
@@ -224,7 +225,8 @@ func (s *scanPlan) scan(fn func(block)) {
 	for row := 0; row < s.rows; row += blockRows {
 		n := min(blockRows, s.rows-row)
 		base, sums, groups := base[:n], sums[:n], groups[:n]
-		if clear(base); s.value != nil {
+		clear(base)
+		if s.value != nil {
 			s.value.Fill(ids[:n], row)
 			for i, id := range ids[:n] {
 				base[i] = int64(id)

@@ -33,7 +33,8 @@ func TestReportsOfManyValues(t *testing.T) {
 		for i := range 40_000 {
 			c := &click.Click{Time: noon, Variant: -1, Kind: click.KindClick}
 			value := fmt.Sprint(part*2000 + r.IntN(9000)) // stays below columns.MaxValues per part
-			if c.Query = []byte("cost=0.5&sub1=" + value); i%9 == 0 {
+			c.Query = []byte("cost=0.5&sub1=" + value)
+			if i%9 == 0 {
 				c.Kind = click.KindBot
 			}
 			if all[value] == nil {

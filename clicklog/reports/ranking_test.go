@@ -38,7 +38,8 @@ func TestShrinkKeepsTheLargestRows(t *testing.T) {
 		for _, k := range keys {
 			to := k
 			if k.label != Other {
-				if left--; left < 0 && len(keys) > most {
+				left--
+				if left < 0 && len(keys) > most {
 					to.label = Other
 				}
 			}

@@ -215,7 +215,8 @@ func (f Files) Repair(ctx context.Context, fetch clicklog.Fetch) (failure error)
 		}
 		r := partRequest{Defect: d}
 		for i, n := range store.Parts() {
-			if r.Ends = append(r.Ends, n.Next); i == 0 {
+			r.Ends = append(r.Ends, n.Next)
+			if i == 0 {
 				r.First = n.First
 			}
 		}

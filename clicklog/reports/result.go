@@ -96,7 +96,8 @@ func (row *resultRow) encode() {
 		return
 	}
 	t.visitorSet.MoveTo(&t.Visitors)
-	if row.decoded, row.Tally, row.Paid = nil, t.Append(nil), t.paid; t.cost.Sign() != 0 {
+	row.decoded, row.Tally, row.Paid = nil, t.Append(nil), t.paid
+	if t.cost.Sign() != 0 {
 		row.Cost = t.cost.String()
 	}
 }
@@ -189,7 +190,8 @@ func Merge(results []*Result) (rows []Row, total Row) {
 		if err != nil {
 			panic("BUG: a report with a row that can't be read")
 		}
-		if t.sample = sample; sum == nil {
+		t.sample = sample
+		if sum == nil {
 			return t
 		}
 		sum.merge(t)

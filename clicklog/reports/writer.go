@@ -100,7 +100,8 @@ func (w *Writer) Add(e *stats.Entry) {
 	case s.Full:
 		return
 	case w.builder.Rows() == 0:
-		if w.day, s.From = day, e.Offset; e.Offset > s.Next {
+		w.day, s.From = day, e.Offset
+		if e.Offset > s.Next {
 			w.gap, w.gapEnd = true, columns.SlotOf(e.Time)
 		}
 	case e.Offset > s.Next || day > w.day || day < w.day-1 || e.Offset-s.From >= maxPartRecords:

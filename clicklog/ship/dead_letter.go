@@ -37,7 +37,8 @@ type deadLetter struct {
 func (l *deadLetter) append(dst []byte) ([]byte, error) {
 	l.Sum, l.Reason = checksum(l.Payload), l.Reason[:min(len(l.Reason), maxReason)]
 	record, err := click.AppendRecordJSON(nil, l.Node, uint64(l.Offset), l.Payload)
-	if l.Record = record; err != nil {
+	l.Record = record
+	if err != nil {
 		l.Record = nil
 	}
 	line := bytes.NewBuffer(dst)

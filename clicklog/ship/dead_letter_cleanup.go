@@ -44,7 +44,8 @@ func Erase(logDir string, shippers []*Shipper, e *click.Eraser) (letters int, er
 			file = &shippers[i].deadLetters
 		}
 		n, err := file.erase(e)
-		if letters += n; err != nil {
+		letters += n
+		if err != nil {
 			return letters, err
 		}
 	}

@@ -384,7 +384,8 @@ func TestNoLetterIsThrownAwayBeforeItsTime(t *testing.T) {
 	letters, redriven := 0, make(chan error, 1)
 	said := writerFunc(func(line []byte) (int, error) {
 		if bytes.Contains(line, []byte("rejected records for good")) {
-			if letters++; letters == 2 {
+			letters++
+			if letters == 2 {
 				go func() { _, err := s.Redrive(t.Context()); redriven <- err }()
 				select {
 				case err := <-redriven:

@@ -54,7 +54,8 @@ func ReplaceConversions(results []*Result, steps map[time.Time]Conversions) []*R
 			if t.Decode(step.Tally) != nil {
 				panic("BUG: a result with a tally that can't be read")
 			}
-			if t.SetConversions(Conversions{}); *t.ClickCounts() != (ClickCounts{}) {
+			t.SetConversions(Conversions{})
+			if *t.ClickCounts() != (ClickCounts{}) {
 				kept = append(kept, resultStep{step.Hour, t.Append(nil)})
 			}
 		}

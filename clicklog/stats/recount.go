@@ -196,7 +196,8 @@ func (r *Recount) compareTally(f keyKind, d day, stored []byte, v [2][]byte, sin
 	if bytes.Equal(v[0], v[1]) {
 		return nil
 	}
-	if r.Different++; len(r.Differences) >= maxDifferences {
+	r.Different++
+	if len(r.Differences) >= maxDifferences {
 		return nil
 	}
 	for i, s := range []*Summary{&diff.Counted, &diff.Recounted} {

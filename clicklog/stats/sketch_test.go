@@ -130,7 +130,8 @@ func TestVisitorSetsAddUp(t *testing.T) {
 		if n, stdErr := sets[0].Estimate(); n != wantN || stdErr != wantErr {
 			t.Errorf("%d values: %d ± %g, want %d ± %g", values, n, stdErr, wantN, wantErr)
 		}
-		if sets[0].MoveTo(&got); !bytes.Equal(got.append(nil), want.append(nil)) {
+		sets[0].MoveTo(&got)
+		if !bytes.Equal(got.append(nil), want.append(nil)) {
 			t.Errorf("%d values make another sketch", values)
 		}
 	}

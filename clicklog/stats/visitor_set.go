@@ -24,7 +24,8 @@ func (v *VisitorSet) Add(coupon uint32) {
 		v.grow()
 	}
 	if v.insert(coupon) {
-		if v.n++; v.n > maxCoupons || 4*v.n > 3*len(v.slots) {
+		v.n++
+		if v.n > maxCoupons || 4*v.n > 3*len(v.slots) {
 			v.grow()
 		}
 	}
@@ -94,7 +95,8 @@ func (v *VisitorSet) MoveTo(s *Sketch) {
 			all.coupons = append(all.coupons, coupon)
 		}
 	}
-	if *v = (VisitorSet{}); len(all.coupons)+len(all.registers) > 0 {
+	*v = (VisitorSet{})
+	if len(all.coupons)+len(all.registers) > 0 {
 		s.Merge(&all)
 	}
 }

@@ -63,7 +63,8 @@ func TestPoll(t *testing.T) {
 			<-time.After(10*time.Second + time.Millisecond)
 			stop()
 			<-time.After(time.Minute)
-			if stop(); looks != want {
+			stop()
+			if looks != want {
 				t.Errorf("every %v: %d looks in 10 s, want %d", every, looks, want)
 			}
 		})

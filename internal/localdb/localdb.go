@@ -111,7 +111,8 @@ func (db *DB) transact(write bool, fn func(*bbolt.Tx) error) error {
 		err := db.checkFile(write)
 		if err == nil {
 			err = run(func(tx *bbolt.Tx) error {
-				if id = tx.ID(); int64(lastCommit(tx)) < committed {
+				id = tx.ID()
+				if int64(lastCommit(tx)) < committed {
 					return damagedf("the file has gone back to transaction %d from %d", lastCommit(tx), committed)
 				}
 				return fn(tx)
@@ -152,7 +153,8 @@ func (db *DB) checkFile(write bool) error {
 		return damagedf("%s was cut off", db.path)
 	}
 	if info, err := os.Stat(db.path); errors.Is(err, fs.ErrNotExist) || err == nil && !os.SameFile(info, opened) {
-		if db.MarkDamaged(damagedf("%s was deleted or replaced", db.path)); write {
+		db.MarkDamaged(damagedf("%s was deleted or replaced", db.path))
+		if write {
 			return db.Damage()
 		}
 	}

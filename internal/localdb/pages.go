@@ -217,7 +217,8 @@ func (w *walker) walk(id uint64, p, first []byte, depth int) (err error) {
 func (w *walker) visit(key, value []byte, isBucket bool, depth int) error {
 	switch w.last = key; {
 	case !isBucket:
-		if w.sum += hash(key, value); w.record != nil {
+		w.sum += hash(key, value)
+		if w.record != nil {
 			return w.record(key, value)
 		}
 	case len(value) < bucketHeaderSize:

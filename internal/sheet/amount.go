@@ -142,7 +142,8 @@ func (a *Amount) parseNumber(s string) bool {
 		}
 		s = s[:e]
 	}
-	if a.whole = s; !ascii.Is(s) || strings.Contains(s, " ") { // Replace allocates even if nothing matches.
+	a.whole = s
+	if !ascii.Is(s) || strings.Contains(s, " ") { // Replace allocates even if nothing matches.
 		a.whole = groupSeparators.Replace(s)
 	}
 	if at := strings.LastIndexAny(a.whole, ".,"); at >= 0 {

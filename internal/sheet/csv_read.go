@@ -265,7 +265,8 @@ func headerSeparator(h *textfile.Head, known func(names []string) int) (best byt
 				best, count = sep, n
 			}
 		}
-		if rows++; rows > MaxTitleRows {
+		rows++
+		if rows > MaxTitleRows {
 			break
 		}
 	}

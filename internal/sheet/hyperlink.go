@@ -65,7 +65,8 @@ func parseLinkFormula(formula string, row, column int) *linkFormula {
 				return f
 			}
 		}
-		if operands, rest = append(operands, o), rest[len(m[0]):]; m[3] != "&" {
+		operands, rest = append(operands, o), rest[len(m[0]):]
+		if m[3] != "&" {
 			f.operands = operands
 			return f
 		}

@@ -94,7 +94,8 @@ func (c *Record) addCell(text []byte, p CellProperties) {
 	if c.err == nil {
 		c.buf = append(c.buf, text...)
 	}
-	if c.endCell(); c.err == nil {
+	c.endCell()
+	if c.err == nil {
 		c.properties = append(c.properties, p)
 	}
 }

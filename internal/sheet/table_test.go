@@ -54,7 +54,8 @@ func TestAmounts(t *testing.T) {
 			got = "ambiguous"
 		} else if ok {
 			value, err := a.Value(0)
-			if got = money.Format(value); err != nil {
+			got = money.Format(value)
+			if err != nil {
 				got = err.Error()
 			} else if a.Currencies != nil {
 				got += " " + a.Currencies[0]

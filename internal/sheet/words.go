@@ -56,7 +56,8 @@ func SplitWords(text string) []string {
 		if start >= 0 && (!isLetter || unicode.IsUpper(r) && unicode.IsLower(previous)) {
 			words, start = append(words, text[start:i]), -1
 		}
-		if previous = r; isLetter && start < 0 {
+		previous = r
+		if isLetter && start < 0 {
 			start = i
 		}
 	}

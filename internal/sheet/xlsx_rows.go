@@ -149,7 +149,8 @@ func (x *xlsxReader) readCell() (err error) {
 	case cell.kind == storedNumber:
 		text = x.formatNumber(cell, &p)
 	}
-	if c.addCell(text, p); link != nil && c.err == nil {
+	c.addCell(text, p)
+	if link != nil && c.err == nil {
 		x.cursor.rowLinks = append(x.cursor.rowLinks, link)
 	}
 	return nil
@@ -172,7 +173,8 @@ func (x *xlsxReader) formatNumber(cell *rawCell, p *CellProperties) []byte {
 	if err != nil {
 		return cell.value
 	}
-	if p.Type = NumberCell; cell.style >= 0 && cell.style < len(x.formats) {
+	p.Type = NumberCell
+	if cell.style >= 0 && cell.style < len(x.formats) {
 		p.format = x.formats[cell.style]
 	}
 	switch {
@@ -252,7 +254,8 @@ func (x *xlsxReader) applyHyperlinks() (err error) {
 			if c.properties[i].url, err = x.layout.url(h); err != nil {
 				return err
 			}
-			if at.size.text += int64(len(c.properties[i].url)); at.size.check(x.size) != nil {
+			at.size.text += int64(len(c.properties[i].url))
+			if at.size.check(x.size) != nil {
 				break // finishRow reports it
 			}
 		}

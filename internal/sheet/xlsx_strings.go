@@ -84,7 +84,8 @@ func (t *stringTable) get(i int) ([]byte, error) {
 			t.window = make([]byte, want)
 		}
 		n, err := t.file.ReadAt(t.window[:want], int64(start))
-		if t.window, t.windowAt = t.window[:n], start; n < size {
+		t.window, t.windowAt = t.window[:n], start
+		if n < size {
 			return nil, unexpectedEOF(err)
 		}
 	}
@@ -93,7 +94,8 @@ func (t *stringTable) get(i int) ([]byte, error) {
 
 func (t *stringTable) close() error {
 	file := t.file
-	if *t = (stringTable{spool: t.spool}); file == nil {
+	*t = (stringTable{spool: t.spool})
+	if file == nil {
 		return nil
 	}
 	return file.Close()
@@ -143,7 +145,8 @@ func (c *cellContent) read(s *xmlScanner, name string) error {
 		case s.is("rPh"):
 			into, phonetic = nil, token == xmlStart
 		case token == xmlEnd:
-			if into = nil; s.is(name) {
+			into = nil
+			if s.is(name) {
 				c.value = unescapeXLSX(c.value)
 				return nil
 			}

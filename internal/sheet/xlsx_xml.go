@@ -58,7 +58,8 @@ func (s *xmlScanner) next() (xmlToken, error) {
 			if err != nil {
 				return 0, err
 			}
-			if s.inTag = true; len(text) > 1 {
+			s.inTag = true
+			if len(text) > 1 {
 				s.text, err = s.unescape(text[:len(text)-1])
 				return xmlText, err
 			}
@@ -197,7 +198,8 @@ func (s *xmlScanner) unescape(b []byte) ([]byte, error) {
 	s.unescaped = s.unescaped[:0]
 	for {
 		before, after, found := bytes.Cut(b, []byte("&"))
-		if s.unescaped = append(s.unescaped, before...); !found {
+		s.unescaped = append(s.unescaped, before...)
+		if !found {
 			return s.unescaped, nil
 		}
 		name, rest, found := bytes.Cut(after, []byte(";"))

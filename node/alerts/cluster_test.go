@@ -132,7 +132,8 @@ func (c *fakeCluster) set(node, name string, subjects ...string) {
 func (c *fakeCluster) post(_ context.Context, _, _ string, m *webhook.Message) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.attempts++; c.postErr != nil {
+	c.attempts++
+	if c.postErr != nil {
 		return c.postErr
 	}
 	for _, e := range m.Alerts {
@@ -206,7 +207,8 @@ func (n *fakeNode) Removed() error { return nil }
 
 func (n *fakeNode) call(_ context.Context, id string, body []byte) (*http.Response, error) {
 	var other *fakeNode
-	if n.c.with(func() { other = n.reach(id) }); other == nil {
+	n.c.with(func() { other = n.reach(id) })
+	if other == nil {
 		return nil, errors.New("unreachable")
 	}
 	w := httptest.NewRecorder()

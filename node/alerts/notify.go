@@ -226,7 +226,8 @@ func (j journal) start(a api.Alert, now time.Time) {
 	e, known := j[keyOf(&a)]
 	switch {
 	case !known:
-		if j.prune(now, maxEntries-1); len(j) < maxEntries {
+		j.prune(now, maxEntries-1)
+		if len(j) < maxEntries {
 			j.update(entry{Alert: a}, now)
 		}
 	case e.Ended.IsZero():

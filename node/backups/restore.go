@@ -106,7 +106,8 @@ func (u *unpacker) join(path string, f storedFile) error {
 			if err == nil {
 				_, err = w.Write(data)
 			}
-			if u.references[name]--; err == nil && u.references[name] == 0 {
+			u.references[name]--
+			if err == nil && u.references[name] == 0 {
 				err = os.Remove(chunk)
 			}
 			if err != nil {

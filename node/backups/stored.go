@@ -90,7 +90,8 @@ func locate(location string) (s *Stored, err error) {
 	var dir string
 	if strings.HasPrefix(location, "s3://") {
 		object, query, hasQuery := strings.Cut(location, "?")
-		if dir, s.name = path.Split(object); hasQuery {
+		dir, s.name = path.Split(object)
+		if hasQuery {
 			dir += "?" + query
 		}
 	} else {

@@ -80,7 +80,8 @@ func (w *Watcher) Warning(now time.Time) string {
 		if !b.Until.After(now) {
 			continue
 		}
-		if n++; n == 1 || b.Prefix.Compare(first) < 0 {
+		n++
+		if n == 1 || b.Prefix.Compare(first) < 0 {
 			first = b.Prefix
 		}
 	}

@@ -236,7 +236,8 @@ func TestRejectedAccountBacksOff(t *testing.T) {
 	if _, err := m.Renew(t.Context(), "b.example.com"); err != nil {
 		t.Fatal(err)
 	}
-	if runSchedule(t, m); a.called("account") != 2 || a.called("order") != 3 {
+	runSchedule(t, m)
+	if a.called("account") != 2 || a.called("order") != 3 {
 		t.Errorf("an operator who wants to try again causes %d calls for an account and %d orders", a.called("account")-1, a.called("order"))
 	}
 	if _, err := m.Renew(t.Context(), "d.example.com"); !errors.Is(err, raftstore.ErrNotFound) {
@@ -268,11 +269,13 @@ func TestAnotherAuthorityIsTriedAtOnce(t *testing.T) {
 	m, _ := newManager(t, s, nil)
 	runSchedule(t, m)
 	second := startFakeAuthority(t, s)
-	if runSchedule(t, m); first.called("account") != 1 || second.called("order") != 1 {
+	runSchedule(t, m)
+	if first.called("account") != 1 || second.called("order") != 1 {
 		t.Fatalf("%d calls for an account at the first authority, %d orders at the second", first.called("account"), second.called("order"))
 	}
 	third := startFakeAuthority(t, s)
-	if runSchedule(t, m); third.called("order") != 1 {
+	runSchedule(t, m)
+	if third.called("order") != 1 {
 		t.Errorf("%d orders at the third authority", third.called("order"))
 	}
 }

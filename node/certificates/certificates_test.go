@@ -307,7 +307,8 @@ func TestAllNodesReportMissingDNSCommand(t *testing.T) {
 	leader, _ := newManager(t, s, nil)
 	runSchedule(t, leader)
 	revision := s.revision
-	if runSchedule(t, leader); s.revision != revision {
+	runSchedule(t, leader)
+	if s.revision != revision {
 		t.Error("the leader writes the same again")
 	}
 	other, _ := newManager(t, s, leader)
@@ -318,7 +319,8 @@ func TestAllNodesReportMissingDNSCommand(t *testing.T) {
 	if w := other.Warnings(); len(w) != 1 || !strings.Contains(w[0], "give node a, the leader, the start option --dns-command") || strings.Contains(w[0], "next try") {
 		t.Errorf("%q", w)
 	}
-	if runSchedule(t, other); a.called("order") != 1 {
+	runSchedule(t, other)
+	if a.called("order") != 1 {
 		t.Errorf("the next leader orders %d times", a.called("order"))
 	}
 }

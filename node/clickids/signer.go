@@ -85,7 +85,8 @@ func newSigner(node string, keys Keys, reserved click.Reservation, path string, 
 func (s *Signer) renew(now time.Time) {
 	err := s.IDs.Reserve(now)
 	if failed := err != nil; failed != s.reserveFailing {
-		if s.reserveFailing = failed; failed {
+		s.reserveFailing = failed
+		if failed {
 			s.logger.Error("can't reserve click IDs; the times in new IDs fall behind", "error", err)
 		} else {
 			s.logger.Info("reserving click ids works again")

@@ -300,7 +300,8 @@ refunds. This needs --partner or --slug instead of a click ID.`,
 		Args: argsBetween(0, 1, "a click ID"),
 		RunE: o.client.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
 			body := o.body()
-			if body["txid"] = o.txID; len(args) == 1 {
+			body["txid"] = o.txID
+			if len(args) == 1 {
 				body["click_id"] = args[0]
 			}
 			return o.send(cmd, c, http.MethodPost, "/v1/conversions", body)

@@ -114,7 +114,8 @@ func (p patch) addFile(s string) error {
 		files = map[string]any{}
 		p["files"] = files
 	}
-	if files[strings.TrimPrefix(path, "/")] = nil; name == "" {
+	files[strings.TrimPrefix(path, "/")] = nil
+	if name == "" {
 		return nil
 	}
 	text, err := os.ReadFile(name)

@@ -49,7 +49,8 @@ func (i *importer) expand(includer *nginx.Root, root string) error {
 		return errors.Join(fmt.Errorf("%s: %w", i.file.Name, err), dst.Close())
 	}
 	if expanded != nil && i.detected && (expanded.HasServers || expanded.HasMap) {
-		if i.format = linkfile.Nginx; expanded.HasMap && (!expanded.HasServers || hasMapFlags(i.query)) {
+		i.format = linkfile.Nginx
+		if expanded.HasMap && (!expanded.HasServers || hasMapFlags(i.query)) {
 			i.format = linkfile.NginxMap
 		}
 		i.query.Set("format", i.format.String())

@@ -94,7 +94,8 @@ func uploadTable(cmd *cobra.Command, o *client.Options, file, path string, param
 		for _, e := range p.Others {
 			fmt.Fprintf(&others, "\n%s:%d: %s", client.Printable(f.Name), e.Line, client.Printable(client.AsFlags(e.Error)))
 		}
-		if p.Detail = client.AsFlags(p.Detail); p.HasKind(api.KindBadFile) {
+		p.Detail = client.AsFlags(p.Detail)
+		if p.HasKind(api.KindBadFile) {
 			problem := strings.TrimPrefix(p.Detail, fmt.Sprintf("line %d: ", p.Line))
 			return "", fmt.Errorf("%s:%d: %s%s\nnothing was booked", client.Printable(f.Name), p.Line, client.Printable(problem), &others)
 		}

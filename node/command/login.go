@@ -70,7 +70,8 @@ func tunnelCommand(address string, getenv func(string) string) string {
 	port := ""
 	// The variable has the client's address and port, and then the server's. sudo removes it.
 	if fields := strings.Fields(getenv("SSH_CONNECTION")); len(fields) == 4 {
-		if server = fields[2]; fields[3] != "22" {
+		server = fields[2]
+		if fields[3] != "22" {
 			port = " -p " + fields[3]
 		}
 	}

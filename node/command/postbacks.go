@@ -120,7 +120,8 @@ func defaultHost(ctx context.Context, c *client.Client) (string, error) {
 		if strings.HasPrefix(l.Domain, "*") {
 			continue
 		}
-		if links[l.Domain]++; links[l.Domain] > links[host] {
+		links[l.Domain]++
+		if links[l.Domain] > links[host] {
 			host = l.Domain
 		}
 	}

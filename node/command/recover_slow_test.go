@@ -60,7 +60,8 @@ func TestRecover(t *testing.T) {
 		if seen[v.Node] {
 			t.Errorf("node %s has a second dataset, %s", v.Node, v.ID)
 		}
-		if seen[v.Node] = true; v.Node == "c" && len(v.Gaps) > 0 {
+		seen[v.Node] = true
+		if v.Node == "c" && len(v.Gaps) > 0 {
 			t.Errorf("dataset %s has the gaps %v, want none", v.ID, v.Gaps)
 		}
 	}

@@ -174,7 +174,8 @@ func (s *setup) askForTerms(ctx context.Context, current link.ACME) error {
 		return nil
 	}
 	authority := choose(s.directory == link.LetsEncrypt, "Let's Encrypt (https://letsencrypt.org/repository/)", s.directory)
-	if s.ask(ctx, &s.acceptTerms, "accept-terms", "The certificate comes from "+authority+". Do you accept its terms?", false, false); !s.acceptTerms {
+	s.ask(ctx, &s.acceptTerms, "accept-terms", "The certificate comes from "+authority+". Do you accept its terms?", false, false)
+	if !s.acceptTerms {
 		return usage.Errorf("HTTPS needs a certificate, so nothing was changed; answer yes or add --accept-terms, or give the node your own with --tls-cert")
 	}
 	return nil

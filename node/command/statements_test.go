@@ -132,7 +132,8 @@ func TestReportComparesTheVariantsOfASplit(t *testing.T) {
 	clicks := map[byte]string{}
 	for i := 0; len(clicks) < 2; i++ {
 		id := n.browse("/go/deal", i)
-		if clicks[id[0]] = id[1:]; i == 200 {
+		clicks[id[0]] = id[1:]
+		if i == 200 {
 			t.Fatal("all visitors get the same variant")
 		}
 	}

@@ -39,7 +39,8 @@ type verdict struct {
 func (v *verdict) set(holder string, ahead bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.holder, v.at = holder, time.Now(); !ahead {
+	v.holder, v.at = holder, time.Now()
+	if !ahead {
 		v.aheadSince = time.Time{}
 	} else if v.aheadSince.IsZero() {
 		v.aheadSince = v.at

@@ -46,7 +46,8 @@ func TestStartRepairsInterruptedReplacements(t *testing.T) {
 		"c@k.tmp/deleted", "123.tmp",
 	)
 	ids, err := m.recoverDir()
-	if slices.Sort(ids); err != nil || !slices.Equal(slices.Compact(ids), []string{"a.old@k", "b@k"}) {
+	slices.Sort(ids)
+	if err != nil || !slices.Equal(slices.Compact(ids), []string{"a.old@k", "b@k"}) {
 		t.Errorf("recoverDir = %q, %v; want the datasets of a.old and b", ids, err)
 	}
 	wantFiles(t, m.o.Dir, "a.old@k/previous", "a.old@k.seed/next", "b@k/next")

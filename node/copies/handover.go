@@ -151,7 +151,8 @@ func (m *Manager) finishHandOver(ctx context.Context, d datasets.Dataset, first 
 			break
 		}
 	}
-	if d.HandedOver = last.AsOf; last.Clicks != first.Clicks {
+	d.HandedOver = last.AsOf
+	if last.Clicks != first.Clicks {
 		d.HandedOver = time.Time{} // the clicks that follow the removal will be missing
 	}
 	// A conflict is an error here, because the holder may have changed.

@@ -67,7 +67,8 @@ func (j *lossJournal) update(m *Manager) {
 		}
 		changed = changed || !maps.Equal(found, j.found[id])
 		// What no copy has is reported by the owner.
-		if j.found[id] = found; len(recent) > 0 && (d.Owner == m.o.NodeID || in.unrepaired != nil) {
+		j.found[id] = found
+		if len(recent) > 0 && (d.Owner == m.o.NodeID || in.unrepaired != nil) {
 			message := fmt.Sprintf("on node %s, the click data of node %s lacks %s", m.o.NodeID, d.Node, summarize(recent))
 			if in.unrepaired != nil {
 				message += "; the " + in.unrepaired.Error()

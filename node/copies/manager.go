@@ -146,7 +146,8 @@ func (m *Manager) Run() error {
 	// Writes to the registry can take seconds, and must not delay the workers.
 	m.running.Go(func() {
 		for delay := time.Duration(0); retry.Sleep(m.ctx, delay); {
-			if delay = registryInterval; m.updateRegistry() != nil {
+			delay = registryInterval
+			if m.updateRegistry() != nil {
 				delay = retryDelay
 			}
 		}
@@ -281,7 +282,8 @@ func (m *Manager) unregistered(node string) datasets.Dataset {
 	d := datasets.Dataset{Node: node, Cluster: m.cluster(), Owner: node}
 	d.Number, _ = m.o.Store.NodeNumber(node)
 	if node == m.o.NodeID {
-		if d.Since = m.started.UTC().Truncate(time.Second); m.o.Own.Log.Durable() > 0 {
+		d.Since = m.started.UTC().Truncate(time.Second)
+		if m.o.Own.Log.Durable() > 0 {
 			d.Since = m.o.Own.Counter.DB.FirstHour()
 		}
 	}

@@ -97,7 +97,8 @@ func (m *Manager) place() error {
 			continue
 		}
 		err := m.put(m.ctx, next)
-		if errs = append(errs, err); err == nil && next.Lost {
+		errs = append(errs, err)
+		if err == nil && next.Lost {
 			m.o.Logger.Warn("a node was removed whose click data has no copy; reports name the missing period", "node", d.Node)
 		}
 	}

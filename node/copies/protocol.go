@@ -129,7 +129,8 @@ type responseStream struct {
 }
 
 func (s *responseStream) Write(b []byte) (int, error) {
-	if s.started = true; s.progress != nil {
+	s.started = true
+	if s.progress != nil {
 		s.progress()
 	}
 	_ = s.control.SetWriteDeadline(time.Now().Add(writeTimeout)) // the write fails too if this does

@@ -112,10 +112,12 @@ func (m *Manager) origins(ctx context.Context, id string, nodes []string, ticks 
 		case m.isMember(node) && !m.Unreachable(node):
 			err = m.callJSON(ctx, node, originsPath, request{Dataset: id, Ticks: ticks}, &found)
 		}
-		if cancel(); failure != nil {
+		cancel()
+		if failure != nil {
 			failure = err
 		}
-		if maps.Copy(all, found); len(all) == len(ticks) {
+		maps.Copy(all, found)
+		if len(all) == len(ticks) {
 			return all, nil
 		}
 	}

@@ -54,7 +54,8 @@ func (m *Manager) runReclaims() {
 		if r.log != nil {
 			err = errors.Join(err, r.log.Close())
 		}
-		if err = errors.Join(err, os.RemoveAll(r.dir)); m.ctx.Err() == nil {
+		err = errors.Join(err, os.RemoveAll(r.dir))
+		if m.ctx.Err() == nil {
 			m.o.Logger.Error("can't get this node's clicks back from their copy; retrying", "error", err)
 		}
 		<-m.seeding

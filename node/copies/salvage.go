@@ -64,14 +64,16 @@ func (w *worker) salvage(d datasets.Dataset) (keep bool, err error) {
 		return true, nil // it is not known yet what will remain
 	case d.Lost || state.Original:
 		w.needsSeed = false // there is no other source, so keep trying to open it
-		if w.load(d); w.source == nil {
+		w.load(d)
+		if w.source == nil {
 			return true, nil
 		}
 		return w.handIn(d, state)
 	case !d.Live() || !settings.CopiesClicks():
 		return false, nil
 	}
-	if w.load(d); w.source == nil {
+	w.load(d)
+	if w.source == nil {
 		return false, nil
 	}
 	if err = w.checkNotAhead(d, d.Owner); errors.Is(err, errAhead) {

@@ -90,7 +90,8 @@ func (w *worker) download(dir, donor string) (progress, error) {
 	defer s.close()
 	kept, size := map[string]bool{}, int64(0)
 	for _, f := range s.Files {
-		if kept[f.Name] = f.Unchanged; !f.Unchanged {
+		kept[f.Name] = f.Unchanged
+		if !f.Unchanged {
 			size += f.Size
 		}
 	}

@@ -20,7 +20,8 @@ func receive(b []byte) (map[string]string, error) {
 	}
 	got := map[string]string{}
 	return got, s.each(func(f File, r io.Reader) error {
-		if got[f.Name] = "unchanged"; r == nil {
+		got[f.Name] = "unchanged"
+		if r == nil {
 			return nil
 		}
 		content, err := io.ReadAll(r)

@@ -93,7 +93,8 @@ func (m *Manager) inspectAll() {
 					rest := max(time.Until(restUntil), -verifyCredit) + verifyRestFactor*time.Since(began)
 					delay, restUntil = 0, time.Now().Add(min(rest, maxVerifyRest))
 				}
-				if m.repair(id, s, in, passEnded); passEnded {
+				m.repair(id, s, in, passEnded)
+				if passEnded {
 					m.finishPass(id, in)
 				}
 				return nil
@@ -131,7 +132,8 @@ func (in *inspection) due(rested bool) (step, repair bool) {
 func (m *Manager) verifyStep(s *source, in *inspection) bool {
 	components := s.components()
 	next, err := components[in.component].Verify(m.ctx, in.position)
-	if in.position, in.failure = next, cmp.Or(in.failure, err); next == 0 {
+	in.position, in.failure = next, cmp.Or(in.failure, err)
+	if next == 0 {
 		in.component++
 	}
 	return in.component == len(components)

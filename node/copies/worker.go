@@ -171,7 +171,8 @@ func (w *worker) retire(d datasets.Dataset) bool {
 	stored := w.m.isStored(w.id)
 	if stored {
 		keep, err := w.salvage(d)
-		if w.close(); keep {
+		w.close()
+		if keep {
 			w.report(err)
 			w.retireAt = time.Now().Add(reopenDelay)
 			return false
@@ -307,7 +308,8 @@ func (w *worker) report(err error) {
 	}
 	d, _ := w.m.o.Registry.Dataset(w.id)
 	w.update(func(h *workerHealth) {
-		if h.err = err; err == nil || w.m.Unreachable(d.Owner) {
+		h.err = err
+		if err == nil || w.m.Unreachable(d.Owner) {
 			h.failingSince, h.failingFor = time.Time{}, 0
 			return
 		}

@@ -93,7 +93,8 @@ func (s *Service) EraseLocal(ctx context.Context, in api.EraseRequest) (api.Eras
 	}
 	err := r.run(ctx, clicks)
 	setCounts(&result, counts)
-	if result.Left = r.left; err != nil {
+	result.Left = r.left
+	if err != nil {
 		return result, err
 	}
 	return result, partners.Of(s.opts.Store).EraseClicks(ctx, r.clickIDs())
@@ -144,7 +145,8 @@ func (r *round) erase(ctx context.Context, d *Dataset) error {
 		return err
 	}
 	damaged, err := d.Reports.Erase(ctx, rows, d.Counter, d.Log)
-	if r.addLeft(d, damaged); err != nil {
+	r.addLeft(d, damaged)
+	if err != nil {
 		return err
 	}
 	if rows.Unidentified > 0 {
@@ -187,7 +189,8 @@ func (r *round) search(ctx context.Context, d *Dataset, e *click.Eraser, rows *r
 			return
 		}
 		c := erasures.Click{ID: string(entry.Click.ID), Node: d.Node, Visitor: entry.Visitor}
-		if located[c.ID] = true; r.clicks[c.ID] != c {
+		located[c.ID] = true
+		if r.clicks[c.ID] != c {
 			added = append(added, c)
 		}
 	})
@@ -282,7 +285,8 @@ func (r *round) addEarlierSales(clickID string, rows *reports.Erasure) error {
 // eraseDeadLetters erases the records that the sinks of d have rejected.
 func (r *round) eraseDeadLetters(d *Dataset, e *click.Eraser) error {
 	letters, err := ship.Erase(filepath.Join(d.Dir, "clicks"), d.Shippers, e)
-	if r.counts.DeadLetters += letters; err != nil {
+	r.counts.DeadLetters += letters
+	if err != nil {
 		return fmt.Errorf("erase dead letters: %w", err)
 	}
 	for _, s := range d.Shippers {

@@ -200,7 +200,8 @@ func (s *Service) report(ctx context.Context, o *erasures.Order, j *job) error {
 // fail schedules another attempt after err, and reports err to the cluster if it persists.
 func (s *Service) fail(ctx context.Context, o *erasures.Order, j *job, err error) {
 	j.retryAt = time.Now().Add(retry.Backoff(pollInterval, maxBackoff, min(j.failures, 16)))
-	if j.failures++; j.failures <= quietFailures || j.progress.Problem == err.Error() {
+	j.failures++
+	if j.failures <= quietFailures || j.progress.Problem == err.Error() {
 		return
 	}
 	s.opts.Logger.Warn("can't carry out an erasure yet; retrying", "erasure", o.ID, "error", err)

@@ -113,7 +113,8 @@ func (r *round) unmatched(ctx context.Context) ([]uint64, error) {
 	fingerprints := slices.Sorted(maps.Keys(selectors))
 	if len(fingerprints) > erasures.MaxUnmatched {
 		const note = "links.db: the clicks' links have too many costs by click ID or sales from before the ledger, so some may keep the person's sub-IDs"
-		if fingerprints = fingerprints[:erasures.MaxUnmatched]; !slices.Contains(r.left, note) {
+		fingerprints = fingerprints[:erasures.MaxUnmatched]
+		if !slices.Contains(r.left, note) {
 			r.left = append(r.left, note)
 		}
 	}

@@ -78,7 +78,8 @@ func (t *tuner) sample() {
 		t.setGOGC(max(percent, defaultGOGC))
 		return
 	}
-	if t.idleCount++; t.idleCount < idleSamples {
+	t.idleCount++
+	if t.idleCount < idleSamples {
 		return
 	}
 	t.setGOGC(percent)

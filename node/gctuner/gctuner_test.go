@@ -18,7 +18,8 @@ func TestMemoryIsReleased(t *testing.T) {
 	for range 256 {
 		held = append(held, make([]byte, 1<<20))
 	}
-	if gc.sample(); gc.idleCount != 0 {
+	gc.sample()
+	if gc.idleCount != 0 {
 		t.Fatal("256 MiB are not taken for long work")
 	}
 	clear(held)

@@ -165,7 +165,8 @@ func (c *cluster) step(m *Manager, after time.Duration, requests ...string) {
 func (c *cluster) want(m *Manager, country, warning string) {
 	c.t.Helper()
 	var p geo.Place
-	if m.opts.Databases.Locate(netip.MustParseAddr("192.0.2.1"), &p); p.Country != country {
+	m.opts.Databases.Locate(netip.MustParseAddr("192.0.2.1"), &p)
+	if p.Country != country {
 		c.t.Errorf("country %q, want %q", p.Country, country)
 	}
 	if got := m.Warning(); (got == "") != (warning == "") || !strings.Contains(got, warning) {

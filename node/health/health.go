@@ -117,7 +117,8 @@ func (w *Watcher) record(m raftstore.Member, status peer.Status, err error, star
 		w.members[m.ID] = s
 	}
 	now := time.Now()
-	if s.err = err; err == nil {
+	s.err = err
+	if err == nil {
 		s.status, s.lastResponse, s.skew = status, now, minSkew(status.Time, start, now)
 		if status.Raft.Leader != "" {
 			s.lastLeader = now
@@ -186,7 +187,8 @@ func (w *Watcher) Peer(id string) (p Peer) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if s := w.members[id]; s != nil {
-		if p = (Peer{Status: s.status, Unreachable: s.err != nil, Skew: s.skew}); !s.unhealthySince.IsZero() {
+		p = (Peer{Status: s.status, Unreachable: s.err != nil, Skew: s.skew})
+		if !s.unhealthySince.IsZero() {
 			p.UnhealthyFor = time.Since(s.unhealthySince)
 		}
 	}

@@ -58,7 +58,8 @@ func TestPartnersTakeTurns(t *testing.T) {
 		if took := time.Since(start); took != 2*time.Second {
 			t.Errorf("another partner's query took %s, want the time of two queries", took)
 		}
-		if wg.Wait(); len(s.queries.queues) > 0 {
+		wg.Wait()
+		if len(s.queries.queues) > 0 {
 			t.Errorf("queues remain: %v", s.queries.queues)
 		}
 	})

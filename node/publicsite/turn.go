@@ -104,7 +104,8 @@ func (s *scheduler) join(caller string) *queue {
 func (s *scheduler) leave(caller string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.queues[caller].length--; s.queues[caller].length == 0 {
+	s.queues[caller].length--
+	if s.queues[caller].length == 0 {
 		delete(s.queues, caller)
 	}
 }

@@ -46,7 +46,8 @@ func TestRetentionTimeFollowsAtALimitedSpeed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := boot(filepath.Join(t.TempDir(), "time"), epoch, time.Time{})
 			for i, s := range steps {
-				if m.wall = m.wall.Add(s.jump); s.restart {
+				m.wall = m.wall.Add(s.jump)
+				if s.restart {
 					if err := m.save(); err != nil {
 						t.Fatal(err)
 					}

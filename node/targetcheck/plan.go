@@ -53,7 +53,8 @@ func (p *plan) add(t target, preferred bool) {
 		return
 	case len(list) < p.perHost:
 		p.hosts[name] = append(list, c)
-		if p.size++; p.size > maxPlanSize {
+		p.size++
+		if p.size > maxPlanSize {
 			p.shrink()
 		}
 		return

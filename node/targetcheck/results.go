@@ -97,7 +97,8 @@ func (s *scheduler) recordFailure(ctx context.Context, h *host, p target, f prob
 	if !suspected.marked && !f.responded && !s.isOnline(p.hostname(), now) {
 		return
 	}
-	if suspected.failures++; suspected.failures < failureThreshold {
+	suspected.failures++
+	if suspected.failures < failureThreshold {
 		return
 	}
 	if !suspected.marked || suspected.reason != f.reason {

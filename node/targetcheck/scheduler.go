@@ -162,7 +162,8 @@ func (s *scheduler) plan(ctx context.Context, now time.Time) {
 		}
 	}
 	for name, h := range s.hosts {
-		if h.queue = nil; next.hosts[name] == nil && !h.busy && now.After(h.nextProbe.Add(planInterval)) {
+		h.queue = nil
+		if next.hosts[name] == nil && !h.busy && now.After(h.nextProbe.Add(planInterval)) {
 			delete(s.hosts, name)
 		}
 	}

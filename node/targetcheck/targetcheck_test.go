@@ -64,7 +64,8 @@ func (w *fakeEnv) BrokenTargets() (all []targets.Broken) {
 func (w *fakeEnv) MarkTarget(_ context.Context, at, reason string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.broken[at] = reason; reason == "" {
+	w.broken[at] = reason
+	if reason == "" {
 		delete(w.broken, at)
 	}
 	return nil

@@ -113,7 +113,8 @@ func (t *Type[T]) New(log module.Log, onChange func(map[string]Entry[T])) *Colle
 }
 
 func (c *Collection[T]) publish(entries map[string]Entry[T]) {
-	if c.entries.Store(&entries); c.onChange != nil {
+	c.entries.Store(&entries)
+	if c.onChange != nil {
 		c.onChange(entries)
 	}
 }

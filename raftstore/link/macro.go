@@ -134,7 +134,8 @@ func parseTemplate(target string, macros bool, sc macroScope) ([]segment, error)
 		if brace == '}' || end < 0 || rest[end] == '{' {
 			return nil, fmt.Errorf("has a lone %q; a literal brace is written twice, or set macros to false", brace)
 		}
-		if count++; count > MaxMacros {
+		count++
+		if count > MaxMacros {
 			return nil, fmt.Errorf("has more than %d macros", MaxMacros)
 		}
 		flush()

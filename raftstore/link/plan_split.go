@@ -68,7 +68,8 @@ var logSteps = func() (t [256]uint64) {
 		for range logBits {      // the next bit of the logarithm is set if m² ≥ 2
 			hi, lo := bits.Mul64(m, m)
 			t[i] = t[i]<<1 | hi>>63
-			if m = hi; hi>>63 == 0 {
+			m = hi
+			if hi>>63 == 0 {
 				m = hi<<1 | lo>>63
 			}
 		}

@@ -268,7 +268,8 @@ func (v *Vars) appendWithPluses(dst, text []byte) []byte {
 		if at < len(v.RequestURI) {
 			_, wasEscaped = urlencoded.DecodePercent(v.RequestURI, at)
 		}
-		if at++; wasEscaped {
+		at++
+		if wasEscaped {
 			at += 2
 		}
 		return wasEscaped

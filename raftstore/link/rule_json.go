@@ -141,7 +141,8 @@ func decodeCondition(v value, c *condition.Condition) error {
 
 // decodeStrings decodes a list of strings. It returns nil for an empty list.
 func decodeStrings(v value) (list []string, err error) {
-	if err = v.DecodeStrings(&list); len(list) == 0 {
+	err = v.DecodeStrings(&list)
+	if len(list) == 0 {
 		list = nil
 	}
 	return list, err

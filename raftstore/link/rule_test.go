@@ -207,7 +207,8 @@ func TestSameComparesRouting(t *testing.T) {
 		if !l.Same(&other) {
 			t.Fatal("a link is not the same as itself")
 		}
-		if change(&other); l.Same(&other) {
+		change(&other)
+		if l.Same(&other) {
 			t.Errorf("change %d is not seen", i)
 		}
 	}

@@ -20,7 +20,8 @@ func (l *Link) canonicalizeRouting() error {
 			return strictjson.InField(fmt.Sprintf("rules[%d].when", i), err)
 		}
 	}
-	if l.Rules = rules; len(rules) == 0 {
+	l.Rules = rules
+	if len(rules) == 0 {
 		l.Rules = nil
 	}
 	if len(l.Split) == 0 {

@@ -34,7 +34,8 @@ func decodePolicy(v value, dst **policy.Fraud) error {
 		return err
 	}
 	RepairFraud(f)
-	if *dst = f; f.IsDefault() {
+	*dst = f
+	if f.IsDefault() {
 		*dst = nil
 	}
 	return nil

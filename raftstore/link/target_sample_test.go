@@ -46,7 +46,8 @@ func TestSampleFilterRulesOutOnlyOtherPages(t *testing.T) {
 			}
 			for _, url := range []string{samples[0].URL, samples[0].URL[:samples[0].OriginLen]} {
 				f := NewSampleFilter()
-				if f.Add(url); !f.MayContain([]byte(target)) {
+				f.Add(url)
+				if !f.MayContain([]byte(target)) {
 					t.Errorf("a filter with %s rules out %s", url, target)
 				}
 			}

@@ -97,7 +97,8 @@ func TestOptionalTarget(t *testing.T) {
 	if err := l.Validate(nil); err != nil {
 		t.Errorf("for those alone whom a rule names: %v", err)
 	}
-	if l.Rules = nil; l.Validate(nil) == nil {
+	l.Rules = nil
+	if l.Validate(nil) == nil {
 		t.Error("a link that leads nowhere can be enabled")
 	}
 }
@@ -196,7 +197,8 @@ func TestValidateUpdate(t *testing.T) {
 			}
 			err := linkTo(tt.target, tt.expired).ValidateUpdate(old, narrow)
 			var fault *FieldError
-			if errors.As(err, &fault); (fault == nil) != (tt.field == "") || fault != nil && fault.Field != tt.field {
+			errors.As(err, &fault)
+			if (fault == nil) != (tt.field == "") || fault != nil && fault.Field != tt.field {
 				t.Errorf("got %v, want a fault of %q", err, tt.field)
 			}
 		})

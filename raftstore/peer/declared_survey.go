@@ -84,7 +84,8 @@ func (s *survey) ask(ctx context.Context, addresses []string) {
 	var wg sync.WaitGroup
 	for i, address := range addresses {
 		r := &replies[i]
-		if r.dialed = address; address == s.self.Address {
+		r.dialed = address
+		if address == s.self.Address {
 			r.peerState = s.self // behind NAT, a node may be unable to reach its own address
 			continue
 		}

@@ -137,7 +137,8 @@ func (n *Network) introduceToAll(ctx context.Context) (reached bool, reachErr er
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if reached = reached || err == nil; errors.Is(err, raftstore.ErrAddress) {
+			reached = reached || err == nil
+			if errors.Is(err, raftstore.ErrAddress) {
 				reachErr = err
 			}
 		})

@@ -71,7 +71,8 @@ func TestDecisionsSurviveRebuild(t *testing.T) {
 		t.Error("the plan changed")
 	}
 	tb.Put(newLink("*", "exact", "https://t.test/"))
-	if tb.Find(nil, []byte("/exact"), &m); m.Plan != nil {
+	tb.Find(nil, []byte("/exact"), &m)
+	if m.Plan != nil {
 		t.Error("the plan is still there")
 	}
 }

@@ -126,7 +126,8 @@ func (t *Table) recordByNumber(index int, hash uint32, number uint64) (link.Key,
 			continue
 		}
 		r := s.data[uint32(v):]
-		if e.decode(r); e.Number == number {
+		e.decode(r)
+		if e.Number == number {
 			d := t.domains.Load().byID(recordDomain(r))
 			if d == nil {
 				return link.Key{}, false

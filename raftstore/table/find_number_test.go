@@ -38,7 +38,8 @@ func TestFindNumber(t *testing.T) {
 	step := func() {
 		if n := rnd.Uint64N(next) + 1; rnd.IntN(4) == 0 && want[n] != nil {
 			tb.Delete(want[n].Key())
-			if delete(want, n); rnd.IntN(2) == 0 {
+			delete(want, n)
+			if rnd.IntN(2) == 0 {
 				return
 			}
 		} else if rnd.IntN(4) == 0 && want[n] != nil {

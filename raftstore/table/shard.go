@@ -187,7 +187,8 @@ func (s *shard) home(hash uint32) int {
 }
 
 func (s *shard) next(i int) int {
-	if i++; i < len(s.slots) {
+	i++
+	if i < len(s.slots) {
 		return i
 	}
 	return 0

@@ -74,8 +74,11 @@ func (o *oracle) check(t *rapid.T) {
 		var e Entry
 		if r := s.find(k.hash, k.key()); r == nil {
 			t.Fatalf("%+v is not found", k)
-		} else if e.decode(r); e.Revision != revision {
-			t.Fatalf("%+v has revision %d, want %d", k, e.Revision, revision)
+		} else {
+			e.decode(r)
+			if e.Revision != revision {
+				t.Fatalf("%+v has revision %d, want %d", k, e.Revision, revision)
+			}
 		}
 	}
 }
@@ -88,7 +91,8 @@ func TestShard(t *testing.T) {
 			"put": func(rt *rapid.T) {
 				k := genID().Draw(rt, "key")
 				_, there := o.want[k]
-				if revision++; o.put(k, revision) == there {
+				revision++
+				if o.put(k, revision) == there {
 					rt.Fatalf("put of %+v: was there is %t, and put says otherwise", k, there)
 				}
 			},

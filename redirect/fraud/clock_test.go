@@ -26,7 +26,8 @@ func TestClockJumps(t *testing.T) {
 				now = now.Add(time.Minute / time.Duration(visits))
 				v.Now = tt.next(setClock(now, ahead))
 				v.Link, v.UserAgent = uint64(i%200), []byte{byte(i % 7)}
-				if e.Judge(v, &j); len(j.Reasons) > 0 {
+				e.Judge(v, &j)
+				if len(j.Reasons) > 0 {
 					marked, reasons = marked+1, slices.Clone(j.Reasons)
 				}
 			}

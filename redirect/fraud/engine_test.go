@@ -108,16 +108,19 @@ func TestRates(t *testing.T) {
 		v := validVisit()
 		for i := range tt.over {
 			tt.next(v, i)
-			if e.Judge(v, &j); slices.Contains(j.Reasons, tt.reason) {
+			e.Judge(v, &j)
+			if slices.Contains(j.Reasons, tt.reason) {
 				t.Fatalf("%s: visit %d is over the limit of %d", tt.reason, i+1, tt.over)
 			}
 		}
 		tt.next(v, tt.over)
-		if e.Judge(v, &j); !slices.Contains(j.Reasons, tt.reason) {
+		e.Judge(v, &j)
+		if !slices.Contains(j.Reasons, tt.reason) {
 			t.Errorf("%s: visit %d is not over the limit: %v", tt.reason, tt.over+1, j.Reasons)
 		}
 		v.Now = v.Now.Add(2 * time.Minute)
-		if e.Judge(v, &j); len(j.Reasons) > 0 {
+		e.Judge(v, &j)
+		if len(j.Reasons) > 0 {
 			t.Errorf("%s: two minutes later %v", tt.reason, j.Reasons)
 		}
 	}
@@ -291,7 +294,8 @@ func TestPeek(t *testing.T) {
 		t.Errorf("%v %+v", j.Reasons, f)
 	}
 	strict := policyWith(func(p *policy.Fraud) { p.Signals[policy.Duplicate].Over = 11 })
-	if e.Peek(v, strict, false, &j); !slices.Equal(j.Reasons, []string{"duplicate"}) || j.Verdict != click.Suspect {
+	e.Peek(v, strict, false, &j)
+	if !slices.Equal(j.Reasons, []string{"duplicate"}) || j.Verdict != click.Suspect {
 		t.Errorf("under a candidate: %v %v", j.Reasons, j.Verdict)
 	}
 	if j := judgeN(e, v, 1); len(j.Reasons) > 0 {

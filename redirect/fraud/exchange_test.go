@@ -126,7 +126,8 @@ func TestExportIsBounded(t *testing.T) {
 		if len(counts) == 0 {
 			break
 		}
-		if rounds++; len(counts) > fraud.MaxExport || rounds > 20 {
+		rounds++
+		if len(counts) > fraud.MaxExport || rounds > 20 {
 			t.Fatalf("round %d: %d bytes", rounds, len(counts))
 		}
 		if err := b.Merge("a", counts); err != nil {

@@ -51,7 +51,8 @@ func (c *cluster) exchange() {
 }
 
 func (c *cluster) judge(r *rand.Rand, v *fraud.Visit, j *fraud.Judgement) {
-	if c.now = v.Now; !v.Now.Before(c.next) {
+	c.now = v.Now
+	if !v.Now.Before(c.next) {
 		c.exchange()
 		c.next = v.Now.Add(2 * time.Second)
 	}
@@ -158,7 +159,8 @@ func TestCrowdsAreNeverInvalid(t *testing.T) {
 		invalid := 0
 		var j fraud.Judgement
 		for _, ev := range tr.sorted() {
-			if e.Judge(&ev.v, &j); j.Verdict == click.Invalid {
+			e.Judge(&ev.v, &j)
+			if j.Verdict == click.Invalid {
 				invalid++
 			}
 		}
@@ -181,7 +183,8 @@ func TestHallWithFewUserAgentsCounts(t *testing.T) {
 			c.engines = c.engines[:nodes]
 			var j fraud.Judgement
 			for i, ev := range tr.sorted() {
-				if c.judge(tr.r, &ev.v, &j); j.Verdict == click.Invalid {
+				c.judge(tr.r, &ev.v, &j)
+				if j.Verdict == click.Invalid {
 					t.Fatalf("%d nodes, after %g s: visitor %d is invalid for %v", nodes, start, i+1, j.Reasons)
 				}
 			}
@@ -195,7 +198,8 @@ func TestConversionDelays(t *testing.T) {
 		-time.Second: click.Valid, 0: click.Valid, time.Millisecond: click.Suspect, 5*time.Second - 1: click.Suspect, 5 * time.Second: click.Valid,
 	} {
 		var j fraud.Judgement
-		if e.JudgeConversion(after, &j); j.Verdict != want {
+		e.JudgeConversion(after, &j)
+		if j.Verdict != want {
 			t.Errorf("after %v: %v, want %v", after, j.Verdict, want)
 		}
 	}
@@ -210,11 +214,13 @@ func TestFastConversions(t *testing.T) {
 		var people, injected score
 		for range 20_000 {
 			e.JudgeConversion(time.Duration(float64(time.Second)*math.Exp(6+1.4*r.NormFloat64())), &j)
-			if people.visits++; j.Verdict != click.Valid {
+			people.visits++
+			if j.Verdict != click.Valid {
 				people.marked++
 			}
 			e.JudgeConversion(time.Duration(r.Float64()*4*float64(time.Second)), &j)
-			if injected.visits++; j.Verdict != click.Valid {
+			injected.visits++
+			if j.Verdict != click.Valid {
 				injected.marked++
 			}
 		}

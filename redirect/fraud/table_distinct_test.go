@@ -33,7 +33,8 @@ func TestSubIDFlood(t *testing.T) {
 		for i := range tt.addresses * tt.each {
 			at := i % tt.addresses
 			v.Client = netip.AddrFrom4([4]byte{100, byte(at), byte(at >> 8), 1})
-			if other.Judge(v, j); slices.Contains(j.Reasons, "subid_flood") {
+			other.Judge(v, j)
+			if slices.Contains(j.Reasons, "subid_flood") {
 				marked++
 			}
 			if i%40 < 39 {

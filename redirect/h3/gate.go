@@ -152,7 +152,8 @@ func (g *gate) admitNext() {
 	}
 	now := time.Now()
 	if now.Sub(g.lastAdmission) < maxPause {
-		if metrics.Read(g.runnable[:]); g.runnable[0].Value.Uint64() >= g.runnableCapacity {
+		metrics.Read(g.runnable[:])
+		if g.runnable[0].Value.Uint64() >= g.runnableCapacity {
 			return
 		}
 	}

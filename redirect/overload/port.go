@@ -196,7 +196,8 @@ func (p *Port) adjust(now time.Time, ticks float64) (served, lost float64) {
 	case backedUp || rate > p.capacity:
 		p.capacity += (rate - p.capacity) * ticks / (ticks + 4)
 	}
-	if p.surplusTicks++; !backedUp || admitted <= served && !s.full {
+	p.surplusTicks++
+	if !backedUp || admitted <= served && !s.full {
 		p.surplusTicks = 0
 	}
 	if p.share < 1 || p.fallingBehind() && (float64(s.backlog) > burstTicks*p.capacity || s.full) {
@@ -250,7 +251,8 @@ func (p *Port) setShare(share float64, now time.Time) {
 		p.failed, p.share = true, 1
 		return
 	}
-	if p.share = share; share == 1 {
+	p.share = share
+	if share == 1 {
 		p.recoveries.Add(1)
 		p.lastExpiry.Store(0)
 	}

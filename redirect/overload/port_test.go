@@ -43,7 +43,8 @@ func (s *simulation) backlog() (int, bool)            { return len(s.accept), le
 func (s *simulation) drops() (filtered, other uint32) { return s.dropped, s.overflowed }
 
 func (s *simulation) filter(share float64, _ []netip.Addr) error {
-	if s.filtered = true; !s.exempt {
+	s.filtered = true
+	if !s.exempt {
 		s.share = share
 	}
 	return nil
@@ -180,10 +181,12 @@ func TestQueueLimitEndsWithTheOverload(t *testing.T) {
 func TestPriorityLaneDoesNotFillTheQueues(t *testing.T) {
 	s := newSimulation(HTTPS)
 	s.port.queueLimit.Store(1)
-	if s.queue.Push(visitor{}, true, at(0)); s.port.QueuesFull() {
+	s.queue.Push(visitor{}, true, at(0))
+	if s.port.QueuesFull() {
 		t.Error("a priority connection makes the port reject visitors")
 	}
-	if s.queue.Push(visitor{}, false, at(0)); !s.port.QueuesFull() {
+	s.queue.Push(visitor{}, false, at(0))
+	if !s.port.QueuesFull() {
 		t.Error("the queues are not full at their limit")
 	}
 }

@@ -90,14 +90,16 @@ func TestPriorities(t *testing.T) {
 		t.Error("a postback sender's /64 has no priority")
 	}
 	private := netip.MustParseAddr("10.0.0.1")
-	if p.add(private, HealthChecker, at(1000)); !p.contains(private, at(1000)) {
+	p.add(private, HealthChecker, at(1000))
+	if !p.contains(private, at(1000)) {
 		t.Error("strangers kept a private health checker out")
 	}
 	later := epoch.Add(time.Hour)
 	if p.contains(balancer, later) {
 		t.Error("a health checker still has priority after an hour")
 	}
-	if p.add(stranger(250), HealthChecker, later); !p.contains(stranger(250), later) {
+	p.add(stranger(250), HealthChecker, later)
+	if !p.contains(stranger(250), later) {
 		t.Error("a new health checker did not replace an expired one")
 	}
 	for i := range maxPerRole[PostbackSender] {

@@ -63,7 +63,8 @@ func (s *tcpSocket) backlog() (n int, full bool) {
 }
 
 func (s *tcpSocket) drops() (filtered, other uint32) {
-	if filtered = s.discarded; s.discard >= 0 {
+	filtered = s.discarded
+	if s.discard >= 0 {
 		filtered += dropsOf(s.discard)
 	}
 	return filtered, connDrops(s.conn)

@@ -63,10 +63,12 @@ func (t Trusted) Client(peer netip.Addr, forwarded [][]byte) netip.Addr {
 				entry, rest = rest[comma+1:], rest[:comma]
 			}
 			a, ok := parseForwarded(entry)
-			if hops++; !ok || hops > MaxHops {
+			hops++
+			if !ok || hops > MaxHops {
 				return client
 			}
-			if client = a; !t.Contains(a) {
+			client = a
+			if !t.Contains(a) {
 				return client
 			}
 		}

@@ -137,7 +137,8 @@ func TestClassifyMany(t *testing.T) {
 				for n := i / len(all); n > 0; n /= 10 {
 					ua = append(ua, byte('0'+n%10))
 				}
-				if ua = append(ua, ')'); want.class == "person" {
+				ua = append(ua, ')')
+				if want.class == "person" {
 					if got := c.Classify(ua).Browser.String(); got != want.browser {
 						t.Fatalf("%q: %s, want %s", ua, got, want.browser)
 					}

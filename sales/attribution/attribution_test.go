@@ -103,7 +103,8 @@ func (h *harness) wantQuery(r *Recorder, id, want string) {
 	if b, ok := found[tick]; ok {
 		o, failed := click.DecodeOrigin(b)
 		err = errors.Join(err, failed)
-		if got = string(o.Query); o.Country != "FR" || o.Variant != 1 || o.Verdict != click.Suspect || o.Device != "mobile" || string(o.Referrer) != "https://blog.example/"+want {
+		got = string(o.Query)
+		if o.Country != "FR" || o.Variant != 1 || o.Verdict != click.Suspect || o.Device != "mobile" || string(o.Referrer) != "https://blog.example/"+want {
 			h.t.Errorf("known is %+v", o)
 		}
 	}

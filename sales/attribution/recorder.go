@@ -120,10 +120,12 @@ func (r *Recorder) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		delay := saveInterval
 		err := r.open()
-		if markStarted(); err == nil {
+		markStarted()
+		if err == nil {
 			err = r.save()
 		}
-		if r.logOutage(err); err != nil {
+		r.logOutage(err)
+		if err != nil {
 			delay = retryInterval
 		}
 		select {

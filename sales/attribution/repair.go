@@ -156,7 +156,8 @@ func (f *file) salvage(old localdb.Bucket, next clicklog.Offset, end uint64) err
 		if len(origins) < all {
 			block = f.encoder.EncodeAll(appendPlainBlock(nil, first, origins), nil)
 		}
-		if batch[first] = block; len(batch) < salvageBatch {
+		batch[first] = block
+		if len(batch) < salvageBatch {
 			return nil
 		}
 		return f.db.Update(write)

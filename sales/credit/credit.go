@@ -111,7 +111,8 @@ func (r *Rules) Attribute(c *Click) (conversions.Attribution, error) {
 	}
 	a.Partner = certain(found, &c.Details)
 	if c.Lost && r.doubts && r.anyEarns(found) {
-		if a.Doubts |= conversions.ClickLost; len(found) == 1 {
+		a.Doubts |= conversions.ClickLost
+		if len(found) == 1 {
 			a.Partner = found[0].Name
 		}
 	}

@@ -103,7 +103,8 @@ func (s *fakeStore) RouteConversions(_ context.Context, list []partners.Routing)
 		at := slices.IndexFunc(s.unsorted[it.Deferred], func(v partners.Unrouted) bool { return v.Number == it.Number })
 		v := s.unsorted[it.Deferred][at]
 		s.unsorted[it.Deferred] = slices.Delete(s.unsorted[it.Deferred], at, at+1)
-		if v.Deferred = it.Defer; it.Defer {
+		v.Deferred = it.Defer
+		if it.Defer {
 			s.unsorted[true] = append(s.unsorted[true], v)
 		}
 	}
@@ -188,7 +189,8 @@ func TestSelectPartners(t *testing.T) {
 		v := version(1, id, conversions.Sale, time.Now())
 		v.Deferred = test.aside
 		got := sorter.selectPartners(&v, test.known)
-		if got.Number, got.Deferred, got.Origin = 0, false, nil; !reflect.DeepEqual(got, test.want) {
+		got.Number, got.Deferred, got.Origin = 0, false, nil
+		if !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: %+v, want %+v", name, got, test.want)
 		}
 	}
@@ -369,7 +371,8 @@ func TestFailingPostbacksDoNotBlockNewerOnes(t *testing.T) {
 				continue
 			}
 			calls++
-			if it.result = (result{message: "500"}); it.Number > old {
+			it.result = (result{message: "500"})
+			if it.Number > old {
 				it.result = result{sent: true}
 				sent++
 			}
@@ -415,7 +418,8 @@ func TestCircuitBreaker(t *testing.T) {
 		t.Errorf("while it rests there are %d calls", one.inFlight)
 	}
 	s.partners["a"] = partners.Entry{Name: "a", Value: s.partners["a"].Value, Revision: 2}
-	if q.refresh(); one.cooldownEnd.After(now) || slices.ContainsFunc(one.items, func(it *item) bool { return !it.nextAttempt.IsZero() }) {
+	q.refresh()
+	if one.cooldownEnd.After(now) || slices.ContainsFunc(one.items, func(it *item) bool { return !it.nextAttempt.IsZero() }) {
 		t.Error("it still rests after the partner was set right")
 	}
 	it := one.items[3]
@@ -425,7 +429,8 @@ func TestCircuitBreaker(t *testing.T) {
 		t.Error("postbacks wait although the server is back")
 	}
 	it = one.items[0]
-	if fail(it, false, now.AddDate(1, 0, 0)); it.done {
+	fail(it, false, now.AddDate(1, 0, 0))
+	if it.done {
 		t.Error("a jump of the clock has ended the retries")
 	}
 	it.Since = time.Now().Add(-giveUpAfter - time.Minute)

@@ -187,7 +187,8 @@ func (d *dispatcher) dispatch(ctx context.Context, q *queue, now time.Time) (wak
 	}
 	down, limit := q.cooldown > 0, maxConcurrentCalls
 	if down {
-		if limit = 1; now.Before(q.cooldownEnd) {
+		limit = 1
+		if now.Before(q.cooldownEnd) {
 			return q.cooldownEnd
 		}
 	}
@@ -276,7 +277,8 @@ func (d *dispatcher) finishCall(it *item, now time.Time) {
 	it.nextAttempt = now.Add(max(retryDelay(it.attempts, maxBackoff), r.retryAfter))
 	// Once the server is down, only probes extend the cooldown. Other calls were already in flight
 	// when it went down.
-	if q.failures++; q.failures >= breakerThreshold && (q.cooldown == 0 || it.probe) {
+	q.failures++
+	if q.failures >= breakerThreshold && (q.cooldown == 0 || it.probe) {
 		q.cooldown = min(max(2*q.cooldown, minBackoff), maxCooldown)
 		q.cooldownEnd = now.Add(max(q.cooldown, r.retryAfter))
 		q.window = min(2*q.window, maxWindow)

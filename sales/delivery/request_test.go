@@ -57,7 +57,8 @@ func TestGoneStopsCalls(t *testing.T) {
 				return calls
 			}
 			d := newDispatcher(testSender(s, nil), r)
-			if step(d); !slices.Equal(r.outcomes, []partners.Outcome{{Partner: "a", Number: 1, Response: "410 Gone"}}) {
+			step(d)
+			if !slices.Equal(r.outcomes, []partners.Outcome{{Partner: "a", Number: 1, Response: "410 Gone"}}) {
 				t.Fatalf("the outcomes are %+v, want one refusal", r.outcomes)
 			}
 			s.waiting, s.kept, s.problem = nil, 1, r.problems["a"]

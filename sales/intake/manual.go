@@ -65,7 +65,8 @@ func (h *Handler) correctionOf(e *conversions.Entry) (*conversions.Conversion, e
 		ClickID: e.ClickID, Clicked: e.Clicked, TxID: e.TxID, Domain: e.Domain, Slug: e.Slug, Reported: e.Time(), AfterOffset: uint64(h.logOffset()),
 	}
 	err := h.annotate(c, e.Link, nil, nil)
-	if c.Reported = h.now(); conversions.IsCouponID(e.ClickID) {
+	c.Reported = h.now()
+	if conversions.IsCouponID(e.ClickID) {
 		c.Verdict, c.Score, c.Reasons = 0, 0, nil // There is no click to judge.
 	}
 	return c, err

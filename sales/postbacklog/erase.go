@@ -31,7 +31,8 @@ func (l *Log) Erase(clickIDs []string) (deleted int, err error) {
 			l.diskMu.Lock()
 			n, err := s.deleteLines(name, m.mentions)
 			l.diskMu.Unlock()
-			if deleted += n; err != nil {
+			deleted += n
+			if err != nil {
 				return deleted, err
 			}
 		}

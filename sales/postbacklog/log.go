@@ -83,7 +83,8 @@ func (l *Log) add(r queuedPostback) (id int64) {
 	defer l.mu.Unlock()
 	// The ID is also the postback's time, so it must follow a clock that is corrected.
 	now := l.now().UnixMicro()
-	if l.lastID++; l.lastID < now || l.lastID > now+time.Minute.Microseconds() {
+	l.lastID++
+	if l.lastID < now || l.lastID > now+time.Minute.Microseconds() {
 		l.lastID = now
 	}
 	r.id = l.lastID

@@ -160,7 +160,8 @@ func TestQueueOverflow(t *testing.T) {
 		t.Errorf("%d wait", len(l.queue))
 	}
 	l.accepted.dir = filepath.Join(l.accepted.dir, "none")
-	if l.flush(); !l.failing || len(l.queue) > 0 {
+	l.flush()
+	if !l.failing || len(l.queue) > 0 {
 		t.Errorf("failing %t, %d wait", l.failing, len(l.queue))
 	}
 }

@@ -64,7 +64,8 @@ func (l *Log) newRecord(r *queuedPostback) *record {
 	case p.TokenHash != [32]byte{}:
 		v.Token, v.TokenHash = p.Token, hex.EncodeToString(p.TokenHash[:])
 	case secret != "" && strings.HasPrefix(p.Token, "al_"):
-		if v.Token = id; v.Result == api.PostbackRefused {
+		v.Token = id
+		if v.Result == api.PostbackRefused {
 			hash := sha256.Sum256([]byte(secret))
 			v.TokenHash = hex.EncodeToString(hash[:])
 		}

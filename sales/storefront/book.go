@@ -125,7 +125,8 @@ func (b *booker) creditAll(items []*item) (batch []credited, stale bool, err err
 		c.item, it.Update.Credit = it, stores.Credit{}
 		for _, id := range it.ClickIDs {
 			click, maybeStale, err := b.Clicks.ClickOfOrder(id, it.Update.Placed, it.Update.Received)
-			if stale = stale || maybeStale; err != nil {
+			stale = stale || maybeStale
+			if err != nil {
 				c.problems = append(c.problems, err.Error())
 			} else if c.click == nil || click.ClickID > c.click.ClickID { // Click IDs sort by time.
 				c.click = click
@@ -197,7 +198,8 @@ func (c *credited) describe(r *stores.Result) {
 	e.Order, e.Number, e.ClickID, e.Coupon, e.Partner = cmp.Or(r.Order, e.Order), cmp.Or(r.Number, e.Number), r.ClickID, r.Coupon, r.Partner
 	e.Status, e.Revenue, e.Currency = r.Status.String(), string(r.Payout), r.Currency
 	if c.Update.Part {
-		if e.Outcome, e.Reason = api.StoreEventIgnored, "the order is a part of another order, which has the payment"; r.Outcome == stores.Booked {
+		e.Outcome, e.Reason = api.StoreEventIgnored, "the order is a part of another order, which has the payment"
+		if r.Outcome == stores.Booked {
 			e.Outcome, e.Reason = api.StoreEventBooked, "withdrawn, because "+e.Reason
 		}
 		return

@@ -33,7 +33,8 @@ func (s *shop) noError(_ any, err error) {
 func (s *shop) addByHand(clickID string, status conversions.Status, payout money.Amount) {
 	s.t.Helper()
 	c := conversions.Conversion{ClickID: clickID, Clicked: s.now, Reported: s.now, TxID: "#1007", Status: status, Payout: payout, Currency: "USD"}
-	if c.Source = conversions.SourceManual; clickID == "" {
+	c.Source = conversions.SourceManual
+	if clickID == "" {
 		c.ClickID = conversions.CouponID("", c.TxID)
 		c.Credit("leo", nil)
 	}

@@ -131,10 +131,12 @@ func (h *health) addVerified(e *api.StoreEvent) {
 func (h *health) setStalled(err error) (started bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if started = !h.stalled.Swap(err != nil); err == nil {
+	started = !h.stalled.Swap(err != nil)
+	if err == nil {
 		return false
 	}
-	if h.stallReason = err.Error(); started {
+	h.stallReason = err.Error()
+	if started {
 		h.stalledSince = time.Now()
 	}
 	return started

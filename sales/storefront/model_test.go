@@ -68,7 +68,8 @@ func (s *shop) deliver(events []storemodel.Event, seed uint64) {
 	var queue []storemodel.Event
 	for _, e := range events {
 		if seed%2 == 0 || slices.Contains(format.Events, e.Topic) || slices.Contains(format.Optional, e.Topic) {
-			if queue = append(queue, e); random.IntN(4) == 0 {
+			queue = append(queue, e)
+			if random.IntN(4) == 0 {
 				queue = append(queue, e)
 			}
 		}
@@ -89,7 +90,8 @@ func (s *shop) deliver(events []storemodel.Event, seed uint64) {
 		if e.Time.After(s.now) {
 			s.now = e.Time
 		}
-		if batch = append(batch, s.parse(e.Topic, e.Body)); random.IntN(4) == 0 {
+		batch = append(batch, s.parse(e.Topic, e.Body))
+		if random.IntN(4) == 0 {
 			s.book(batch...)
 			batch = nil
 		}

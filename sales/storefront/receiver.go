@@ -104,7 +104,8 @@ func (r *Receiver) StoreCallAt(c *redirect.StoreCall, now time.Time) redirect.St
 	}
 	// The store or its secret may just have been set on another node.
 	if refusal != nil && c.Refusal == "" && (storeformat.SignedKind(req) != "" || storeformat.IsPing(req.Body)) {
-		if r.awaitCatchUp(); r.Orders.Stores()[req.Store].Revision != store.Revision {
+		r.awaitCatchUp()
+		if r.Orders.Stores()[req.Store].Revision != store.Revision {
 			store, refusal = r.authorize(req)
 		}
 	}

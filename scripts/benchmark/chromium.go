@@ -122,7 +122,8 @@ func (c *chromium) read() (m devToolsMessage, err error) {
 	if err != nil {
 		return m, err
 	}
-	if err = json.Unmarshal(b[:len(b)-1], &m); m.Method != "" {
+	err = json.Unmarshal(b[:len(b)-1], &m)
+	if m.Method != "" {
 		c.events = append(c.events, m)
 	}
 	return m, err

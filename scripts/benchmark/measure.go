@@ -281,7 +281,8 @@ func waitIdle(srv server) error {
 		before := user + system
 		time.Sleep(time.Second)
 		user, system, err = processCPU(srv.pids()...)
-		if quiet++; user+system-before > 3*clockTick {
+		quiet++
+		if user+system-before > 3*clockTick {
 			quiet = 0
 		}
 	}

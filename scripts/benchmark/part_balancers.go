@@ -164,7 +164,8 @@ func (b *balancerBench) sendOrders(source, base string, d time.Duration) (count 
 	}
 	wg.Wait()
 	for _, err := range errs {
-		if count.sent++; err == nil {
+		count.sent++
+		if err == nil {
 			count.succeeded++
 		} else {
 			fmt.Fprintln(os.Stderr, "order:", err)
@@ -222,7 +223,8 @@ func (b *balancerBench) measure() error {
 		before, lost = after, lost+orders.sent-orders.succeeded
 	}
 	fmt.Printf("Load balancer: %s, with %g of a core for each node.\n\n", b.name, b.share)
-	if t.print(); lost > 0 {
+	t.print()
+	if lost > 0 {
 		return fmt.Errorf("%d orders were lost", lost)
 	}
 	return waitFor("booking of all orders", b.cluster.checkBooked)

@@ -174,7 +174,8 @@ func sendPostbacks(nodes []*turnoutServer, path func() string, d time.Duration) 
 			own, failed := sendPostbacksTo(addr, path, began.Add(d))
 			mu.Lock()
 			defer mu.Unlock()
-			if times = append(times, own...); failed != nil {
+			times = append(times, own...)
+			if failed != nil {
 				err = failed
 			}
 		})

@@ -188,7 +188,8 @@ func (b *visitBench) measure(c visitCase) (d time.Duration, route string, err er
 			return 0, "", err
 		}
 		_, err = browser.navigate("https://go.example.com/" + slug(1))
-		if browser.close(); err != nil {
+		browser.close()
+		if err != nil {
 			return 0, "", err
 		}
 	}

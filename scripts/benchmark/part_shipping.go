@@ -96,7 +96,8 @@ func waitForCompression(dir string) error {
 		if err != nil {
 			return err
 		}
-		if same++; size != last {
+		same++
+		if size != last {
 			last, same = size, 0
 		}
 	}

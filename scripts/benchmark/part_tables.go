@@ -82,7 +82,8 @@ func (s *settings) measureTable(kind tableKind, rows int) (r tableResult, err er
 		body, err = srv.Call(http.MethodPost, "/v1/import/"+kind.name, f)
 		return err
 	})
-	if r.memory = peak().anon; err != nil {
+	r.memory = peak().anon
+	if err != nil {
 		return r, err
 	}
 	var resp struct{ Booked int }

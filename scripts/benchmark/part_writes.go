@@ -149,7 +149,8 @@ func putLinks(nodes []*turnoutServer, next *atomic.Int64, d time.Duration) (l lo
 			mu.Lock()
 			defer mu.Unlock()
 			times = append(times, own...)
-			if l.Errors += errors; failed != nil {
+			l.Errors += errors
+			if failed != nil {
 				l.LastError = failed.Error()
 			}
 		})

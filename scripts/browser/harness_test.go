@@ -56,7 +56,8 @@ func startNode(t *testing.T, flags ...string) *node {
 		t.Fatal(err)
 	}
 	n := &node{t: t, proc: proc, admin: "http://" + proc.Admin, visitor: "http://" + proc.Listen, token: token}
-	if n.console = n.admin; *sources != "" {
+	n.console = n.admin
+	if *sources != "" {
 		n.console = serveSources(t, proc.Admin)
 	}
 	return n

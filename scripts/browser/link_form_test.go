@@ -184,7 +184,8 @@ func TestLinkFormCoversEveryField(t *testing.T) {
 	p.click("Create link")
 	p.waitText("Link created.")
 	var page struct{ Links []map[string]any }
-	if n.get("/v1/links", &page); len(page.Links) != 2 {
+	n.get("/v1/links", &page)
+	if len(page.Links) != 2 {
 		t.Fatalf("there are %d links, want 2", len(page.Links))
 	}
 	original, duplicate := page.Links[0], page.Links[1]

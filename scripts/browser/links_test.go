@@ -33,7 +33,8 @@ func (n *node) storedLink(slug string) (l storedLink) {
 func (n *node) wantLinks(query string, want int) {
 	n.t.Helper()
 	var page struct{ Total int }
-	if n.get("/v1/links?count=true&"+query, &page); page.Total != want {
+	n.get("/v1/links?count=true&"+query, &page)
+	if page.Total != want {
 		n.t.Errorf("%d links match %q, want %d", page.Total, query, want)
 	}
 }

@@ -66,7 +66,8 @@ func TestOverviewGuidesTheFirstRun(t *testing.T) {
 	var settings struct {
 		PublicURL string `json:"public_url"`
 	}
-	if n.get("/v1/settings", &settings); settings.PublicURL != "https://go.example" {
+	n.get("/v1/settings", &settings)
+	if settings.PublicURL != "https://go.example" {
 		t.Errorf("the public address is %q", settings.PublicURL)
 	}
 

@@ -146,7 +146,8 @@ func TestLinksAreGivenToPartnersWithoutTags(t *testing.T) {
 	p.waitText("Statistics")
 	wantRedirect("/mia-hat", "https://store.example/products/hat?variant=7&cid=ID")
 	var link struct{ Tags []string }
-	if n.get("/v1/links/mia-hat", &link); len(link.Tags) > 0 {
+	n.get("/v1/links/mia-hat", &link)
+	if len(link.Tags) > 0 {
 		t.Errorf("the link still has the tags %q", link.Tags)
 	}
 	p.visit("partner?name=leo", "/mia-hat")

@@ -56,7 +56,8 @@ func (n *node) waitForTotals(clicks, sales int) {
 	n.t.Helper()
 	wait.NoError(n.t, "the report is complete", func() error {
 		var report struct{ Total struct{ Clicks, Sales int } }
-		if n.get("/v1/reports", &report); report.Total.Clicks != clicks || report.Total.Sales != sales {
+		n.get("/v1/reports", &report)
+		if report.Total.Clicks != clicks || report.Total.Sales != sales {
 			return fmt.Errorf("the report has %+v, want %d clicks and %d sales", report.Total, clicks, sales)
 		}
 		return nil

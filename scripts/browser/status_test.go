@@ -40,7 +40,8 @@ func TestStatus(t *testing.T) {
 	// Clicks drop out of this list after a minute, so a slow run needs new ones.
 	wait.NoError(t, "the link is busy", func() error {
 		var top struct{ Clicks int }
-		if n.get("/v1/top", &top); top.Clicks < 3 {
+		n.get("/v1/top", &top)
+		if top.Clicks < 3 {
 			n.visit("/busy", "DE", fmt.Sprint("203.0.113.", top.Clicks+1), windowsChrome)
 			return fmt.Errorf("the API has %d clicks in the last minute, want at least 3", top.Clicks)
 		}
@@ -74,7 +75,8 @@ func TestStatus(t *testing.T) {
 	n.visit("/busy", "DE", "198.51.100.1", windowsChrome)
 	wait.NoError(t, "the sink has a dead letter", func() error {
 		var list struct{ Sinks []struct{ Dead, Waiting int } }
-		if n.get("/v1/sinks", &list); list.Sinks[0].Dead == 0 || list.Sinks[0].Waiting > 0 {
+		n.get("/v1/sinks", &list)
+		if list.Sinks[0].Dead == 0 || list.Sinks[0].Waiting > 0 {
 			return fmt.Errorf("the sink has not rejected the click yet: %+v", list.Sinks)
 		}
 		return nil

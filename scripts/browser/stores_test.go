@@ -54,7 +54,8 @@ func (n *node) sendOrder(store string, o shopifyOrder) {
 	}
 	wait.NoError(n.t, "the events are booked", func() error {
 		var list struct{ Waiting int }
-		if n.get("/v1/stores/"+store+"/events?limit=1", &list); list.Waiting > 0 {
+		n.get("/v1/stores/"+store+"/events?limit=1", &list)
+		if list.Waiting > 0 {
 			return fmt.Errorf("%d events are waiting", list.Waiting)
 		}
 		return nil

@@ -107,7 +107,8 @@ func TestManagerWorksThroughAMonth(t *testing.T) {
 	var list struct {
 		Total struct{ Paid map[string]string }
 	}
-	if n.get("/v1/statements", &list); list.Total.Paid["USD"] != "49.50" {
+	n.get("/v1/statements", &list)
+	if list.Total.Paid["USD"] != "49.50" {
 		t.Errorf("the API has %v as paid", list.Total.Paid)
 	}
 	p.click("Export")
@@ -124,7 +125,8 @@ func (n *node) waitForCommissions(usd string) {
 		var list struct {
 			Total struct{ Payable map[string]string }
 		}
-		if n.get("/v1/statements", &list); list.Total.Payable["USD"] != usd {
+		n.get("/v1/statements", &list)
+		if list.Total.Payable["USD"] != usd {
 			return fmt.Errorf("%v is payable, want %s USD", list.Total.Payable, usd)
 		}
 		return nil

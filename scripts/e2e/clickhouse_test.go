@@ -159,7 +159,8 @@ func sendMixedClicks(t *testing.T, nodes []*node, seed uint64, count int) []stri
 			}
 		})
 	}
-	if wg.Wait(); t.Failed() {
+	wg.Wait()
+	if t.Failed() {
 		t.FailNow()
 	}
 	return buyers
@@ -270,7 +271,8 @@ func startFaultyFront(t *testing.T, target string) *faultyFront {
 		switch n, muted := f.inserts.Add(1), f.muted.Load(); {
 		case user == muted.name && strings.Contains(r.URL.Query().Get("query"), ".clicks"):
 			response := httptest.NewRecorder()
-			if proxy.ServeHTTP(response, r); response.Code == http.StatusOK {
+			proxy.ServeHTTP(response, r)
+			if response.Code == http.StatusOK {
 				muted.lost.Store(true)
 			}
 			panic(http.ErrAbortHandler)

@@ -123,7 +123,8 @@ func startClockShop(t *testing.T, role string) *clockShop {
 		args := nodeArgs(append([]string{"--node-id", id, "--cluster", freeport.Address()}, join...)...)
 		s.node = &node{t: t, dir: filepath.Join(t.TempDir(), "data"), args: args, ahead: rightClock}
 		s.start()
-		if s.nodes = append(s.nodes, s.node); id == "a" {
+		s.nodes = append(s.nodes, s.node)
+		if id == "a" {
 			openDeal(s.node)
 			s.put("/v1/stores/shop", map[string]string{"kind": "woocommerce", "secret": storeSecret("shop")})
 			s.put("/v1/partners/mia", `{"params":{"sub1":"mia"},"commission":{"percent":"10"}}`)

@@ -158,7 +158,8 @@ func TestCompareApache(t *testing.T) {
 			want, got := theirs.get(s.host, path+query), ours.get(s.host, path+query)
 			switch {
 			case got == want:
-				if same++; want.location != "" {
+				same++
+				if want.location != "" {
 					redirects++
 				}
 			case result.Warned > 0 && slices.ContainsFunc(s.exceptions, func(prefix string) bool { return strings.HasPrefix(path, prefix) }),

@@ -22,7 +22,8 @@ func targetsOf(m *peerMap, links []exportedLink) []string {
 		case "prefix":
 			path = strings.TrimSuffix(path, "*") + "x/y"
 		}
-		if keys++; keys <= 40 {
+		keys++
+		if keys <= 40 {
 			paths = append(paths, (&url.URL{Path: path}).EscapedPath())
 		}
 	}

@@ -128,7 +128,8 @@ func (c *rawClient) tryGet(host, target string) (redirectResult, error) {
 			return a, nil
 		}
 		// Retry on a new connection, because the server may have just closed the idle one.
-		if c.close(); fresh {
+		c.close()
+		if fresh {
 			return redirectResult{}, fmt.Errorf("%s: GET %.100q of %s: %w", c.addr, target, host, err)
 		}
 	}
@@ -272,8 +273,11 @@ func compareWithPeer(t *testing.T, peer string, n *node, maps []peerMap, intende
 				}
 				if d := slices.IndexFunc(intended, func(d difference) bool { return d.matches(&q) }); d >= 0 {
 					matched[d]++
-				} else if bad++; bad <= 10 {
-					t.Errorf("%s: %s %.120q: the old server answers %.200s, Turnout %.200s", m.name, host, target, q.old, q.ours)
+				} else {
+					bad++
+					if bad <= 10 {
+						t.Errorf("%s: %s %.120q: the old server answers %.200s, Turnout %.200s", m.name, host, target, q.old, q.ours)
+					}
 				}
 			}
 		}

@@ -213,7 +213,8 @@ func (h *creditHistory) addSaleByHand(s *creditSale) {
 func (h *creditHistory) pay() {
 	path := "/v1/statements/" + creditPick(h, creditPartners)
 	var st api.Statement
-	if h.get(path, &st); st.Payment != nil {
+	h.get(path, &st)
+	if st.Payment != nil {
 		if h.rnd.IntN(3) == 0 {
 			h.call(200, "POST", path+"/reopen", map[string]string{"month": st.Month})
 		}
@@ -254,7 +255,8 @@ func (h *creditHistory) checkNothingIsOverpaid() {
 		var sum decimal.Decimal
 		for _, partner := range creditPartners {
 			amount := due[share{partner, s.number}]
-			if sum = sum.Add(amount); !amount.IsZero() && !slices.Contains(h.earners(s), partner) {
+			sum = sum.Add(amount)
+			if !amount.IsZero() && !slices.Contains(h.earners(s), partner) {
 				h.t.Fatalf("order %s earns %v for %s, but only %q may be paid: %s", s.number, amount, partner, h.earners(s), h.call(200, "GET", "/v1/conversions?txid="+s.number, nil))
 			}
 		}

@@ -173,7 +173,8 @@ func TestRestoreGivesNoClickToAnotherLink(t *testing.T) {
 	p.book(id, "txid=1&payout=100")
 	p.book(p.click("leo"), "txid=2&payout=200")
 	var sale api.ConversionPage
-	if p.get("/v1/conversions?txid=1", &sale); len(sale.Conversions) != 1 || sale.Conversions[0].Slug != "" {
+	p.get("/v1/conversions?txid=1", &sale)
+	if len(sale.Conversions) != 1 || sale.Conversions[0].Slug != "" {
 		t.Errorf("the sale of a link that the restore has forgotten is %+v, want one without a link", sale.Conversions)
 	}
 	p.wantShares("map[{leo 2}:20]", "map[]")

@@ -226,7 +226,8 @@ func TestBackupNamesMissingClickData(t *testing.T) {
 		for _, gap := range report.Gaps {
 			missing = append(missing, gap.Node)
 		}
-		if slices.Sort(missing); report.Total.Clicks != test.clicks || !slices.Equal(missing, test.missing) {
+		slices.Sort(missing)
+		if report.Total.Clicks != test.clicks || !slices.Equal(missing, test.missing) {
 			t.Errorf("%s: the report has %d clicks and gaps for %q, want %d and %q", filepath.Base(test.file), report.Total.Clicks, missing, test.clicks, test.missing)
 		}
 	}

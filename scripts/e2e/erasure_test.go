@@ -168,7 +168,8 @@ func TestErasureLeavesNothingOfThePerson(t *testing.T) {
 		}
 		n := &node{t: t, dir: filepath.Join(t.TempDir(), "data"), args: nodeArgs(args...), ahead: time.Second}
 		n.start()
-		if nodes = append(nodes, n); id == "a" {
+		nodes = append(nodes, n)
+		if id == "a" {
 			join = []string{"--join", n.cluster(), "--join-token", n.joinToken(3)}
 		}
 	}
@@ -179,7 +180,8 @@ func TestErasureLeavesNothingOfThePerson(t *testing.T) {
 	a, b, down := leader, followers[0], followers[1]
 	setClocks := func(ahead time.Duration) {
 		for _, n := range nodes {
-			if n.ahead = ahead; !n.proc.Exited() {
+			n.ahead = ahead
+			if !n.proc.Exited() {
 				try(t, clock.Set(n.proc.PID(), ahead))
 			}
 		}

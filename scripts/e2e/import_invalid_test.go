@@ -98,7 +98,8 @@ func refuseBadLines(t *testing.T, n *node) {
 			for _, e := range p.Import.Errors {
 				lines = append(lines, e.Line)
 			}
-			if slices.Sort(lines); !slices.Equal(slices.Compact(lines), f.lines) {
+			slices.Sort(lines)
+			if !slices.Equal(slices.Compact(lines), f.lines) {
 				t.Errorf("%s%s: lines %v are named, want %v: %+v", f.format, mode, lines, f.lines, p.Import.Errors)
 			}
 		}

@@ -53,7 +53,8 @@ func TestMoveFromNginx(t *testing.T) {
 	testwait.True(t, "nginx has read its map again", func() bool {
 		again := &rawClient{t: t, addr: peer}
 		defer again.close()
-		if inARow++; !strings.Contains(again.get("store.example", "/go/tech-resolve").location, "p/457") {
+		inARow++
+		if !strings.Contains(again.get("store.example", "/go/tech-resolve").location, "p/457") {
 			inARow = 0
 		}
 		return inARow == 15

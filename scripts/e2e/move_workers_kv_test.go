@@ -51,7 +51,8 @@ func newKVWorker(pairs []kvPair, uploaded time.Time) kvWorker {
 		if p.TTL > 0 {
 			expires = uploaded.Add(time.Duration(p.TTL) * time.Second)
 		}
-		if delete(w, p.Key); p.Expiration == 0 && p.TTL == 0 || expires.After(time.Now()) {
+		delete(w, p.Key)
+		if p.Expiration == 0 && p.TTL == 0 || expires.After(time.Now()) {
 			w[p.Key] = value
 		}
 	}

@@ -157,7 +157,8 @@ func (s *storesRecorder) click(n *node, path string) string {
 // order places the named order of storeOrders for the given click, if any, and sends its events to node b.
 func (s *storesRecorder) order(name, click string) {
 	s.t.Helper()
-	if s.made["placed_"+name] = s.now(); click != "" {
+	s.made["placed_"+name] = s.now()
+	if click != "" {
 		s.made["click_"+name] = click
 	}
 	sendOrder(s.b, name, s.made, mockstore.Store.Paid)

@@ -249,7 +249,8 @@ func waitErasure(n *node, id, state string) {
 	testwait.NoError(n.t, "the erasure is "+state, func() error {
 		var receipt struct{ State string }
 		body := n.call(200, "GET", "/v1/erasures/"+id, nil)
-		if try(n.t, json.Unmarshal(body, &receipt)); receipt.State != state {
+		try(n.t, json.Unmarshal(body, &receipt))
+		if receipt.State != state {
 			return fmt.Errorf("its receipt is %s", body)
 		}
 		return nil

@@ -29,7 +29,8 @@ func (n *node) linkTotals(path string) linkTotals {
 		if !ok {
 			n.t.Fatalf("%s has the revenue %q", path, text)
 		}
-		if response.Total.Revenue[currency] = amount.RatString(); amount.Sign() == 0 {
+		response.Total.Revenue[currency] = amount.RatString()
+		if amount.Sign() == 0 {
 			delete(response.Total.Revenue, currency)
 		}
 	}

@@ -142,7 +142,8 @@ func startShopMonth(t *testing.T) *shopMonth {
 	for _, id := range []string{"a", "b", "c"} {
 		n := &node{t: t, ahead: ahead, dir: filepath.Join(t.TempDir(), "data"), args: nodeArgs(append(join, "--node-id", id, "--cluster", freeport.Address())...)}
 		n.start()
-		if m.nodes = append(m.nodes, n); join == nil {
+		m.nodes = append(m.nodes, n)
+		if join == nil {
 			join = []string{"--join", n.cluster(), "--join-token", n.joinToken(2)}
 		}
 	}

@@ -37,7 +37,8 @@ func (t *torture) runDeclared(ctx context.Context) (err error) {
 	var failed atomic.Bool
 	running := make(chan struct{}, max(t.o.parallel, 1))
 	for n := 1; n <= t.o.starts; n++ {
-		if running <- struct{}{}; ctx.Err() != nil || failed.Load() && !t.o.keepGoing {
+		running <- struct{}{}
+		if ctx.Err() != nil || failed.Load() && !t.o.keepGoing {
 			break
 		}
 		wg.Go(func() {
@@ -147,7 +148,8 @@ func checkStart(ctx context.Context, c *cluster.Cluster) error {
 		founded += strings.Count(string(log), "founded a new cluster")
 		tries := 0
 		if err := retry(ctx, time.Minute, 50*time.Millisecond, func() error {
-			if tries++; !client.WriteTracked(ctx, ledger, s.API, fmt.Sprintf("start/%s/%d", s.Host.Name, tries), "written") {
+			tries++
+			if !client.WriteTracked(ctx, ledger, s.API, fmt.Sprintf("start/%s/%d", s.Host.Name, tries), "written") {
 				return fmt.Errorf("no write through %s", s.ID())
 			}
 			return nil

@@ -89,7 +89,8 @@ func (a *htaccessDecoder) Next() (entry.Item, error) {
 // notices for the unused directives and returns [io.EOF].
 func (a *htaccessDecoder) nextStep() (*step, int, error) {
 	for len(a.pending) == 0 {
-		if a.Finish(); len(a.sites) == 0 {
+		a.Finish()
+		if len(a.sites) == 0 {
 			a.noteUnused()
 			return nil, 0, io.EOF
 		}
@@ -156,7 +157,8 @@ func (a *htaccessDecoder) convertStep(at *entry.Item, s *step) error {
 			s.skipped = string(skip)
 			continue
 		}
-		if s.used = true; !isCopy {
+		s.used = true
+		if !isCopy {
 			first = cmp.Or(first, err)
 		}
 	}

@@ -127,7 +127,8 @@ func (p *parser) readLine() (string, int, error) {
 			return "", first, err
 		}
 		rest, more := bytes.CutSuffix(line, []byte(`\`))
-		if joined = append(joined, rest...); !more {
+		joined = append(joined, rest...)
+		if !more {
 			return string(joined), first, nil
 		}
 	}

@@ -36,7 +36,8 @@ func parseRewriteFlags(text string) (f rewriteFlags, err error) {
 		name, value, _ := strings.Cut(strings.TrimSpace(flag), "=")
 		switch strings.ToLower(name) {
 		case "r", "redirect":
-			if f.status = 302; value != "" {
+			f.status = 302
+			if value != "" {
 				f.status = redirectStatus(value)
 			}
 			if f.status < 300 || f.status > 399 && f.status != 410 {

@@ -37,7 +37,8 @@ func (s *KeySet) Add(k link.Key) (added bool, err error) {
 		return false, errManyKeys
 	}
 	*slot = sum
-	if s.used++; s.used > len(s.slots)/4*3 {
+	s.used++
+	if s.used > len(s.slots)/4*3 {
 		s.grow()
 	}
 	return true, nil

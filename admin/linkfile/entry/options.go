@@ -212,7 +212,8 @@ func (o *Options) Complete(it *Item, explicit Explicit, t *Text, line int) error
 	literal.Macros = false
 	if literal.Canonicalize() == nil && l.Repairs(&literal) != nil {
 		it.KeepStored = func(l, stored *link.Link) {
-			if keep(l, stored); !l.Macros {
+			keep(l, stored)
+			if !l.Macros {
 				*l = literal
 				keep(l, stored)
 			}

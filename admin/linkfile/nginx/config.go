@@ -175,7 +175,8 @@ func (d *configDecoder) saveDirective(s statement) error {
 			d.server.namedUsers[last] = append(d.server.namedUsers[last], innermostLocation(d.blocks))
 		}
 	default:
-		if d.numDirectives++; d.numDirectives > maxRedirects {
+		d.numDirectives++
+		if d.numDirectives > maxRedirects {
 			return &entry.FormatError{Line: s.line, Problem: fmt.Sprintf("the file has more than %d directives that may redirect; import it in parts", maxRedirects)}
 		}
 		d.server.directives = append(d.server.directives, savedDirective{s, slices.Clone(d.blocks)})
@@ -273,7 +274,8 @@ func (d *configDecoder) items(yield func(entry.Item) bool) {
 	for _, domain := range d.domainOrder {
 		d.ResetPatterns()
 		for _, s := range d.serversByDomain[domain] {
-			if d.Text = notices; domain != s.domains[0] {
+			d.Text = notices
+			if domain != s.domains[0] {
 				d.Text = new(entry.Text) // discard notices, which repeat for each name of the server
 			}
 			if !d.convertServer(s, domain, flush) {
@@ -337,7 +339,8 @@ func (d *configDecoder) convertServer(s *serverBlock, domain string, flush func(
 			}
 			continue
 		}
-		if r.link.Domain = domain; r.overridable && d.Has(r.link.Key()) {
+		r.link.Domain = domain
+		if r.overridable && d.Has(r.link.Key()) {
 			continue
 		}
 		if err := d.addLink(r.at, r.link, nil); err != nil {
@@ -408,7 +411,8 @@ func (d *configDecoder) addLink(at entry.Item, l *link.Link, when *link.Rule) er
 		switch {
 		case l.Match == link.Regex && l.Key().Within(p), l.Match != link.Regex && len(slugStem) >= len(p) && strings.EqualFold(slugStem[:len(p)], p):
 		case l.Match == link.Prefix && strings.HasPrefix(p, slugStem):
-			if l.Slug = p + "*"; d.Has(l.Key()) {
+			l.Slug = p + "*"
+			if d.Has(l.Key()) {
 				return nil // a more specific location already covers the prefix
 			}
 		default:

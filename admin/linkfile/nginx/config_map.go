@@ -112,7 +112,8 @@ func writeSegments(b *strings.Builder, segments []segment) {
 func (d *configDecoder) convertLookup(lookup *mapLookup, flush func() bool) (more bool) {
 	// conv only translates entries. The links go to d's queue.
 	conv := &mapDecoder{Queue: entry.NewQueue(d.Opts, d.Text, d.Settings), source: lookup.table.source, hostnames: lookup.table.hostnames}
-	if conv.Opts.Status = lookup.status; lookup.status == 410 {
+	conv.Opts.Status = lookup.status
+	if lookup.status == 410 {
 		conv.Opts.Status = 302
 	}
 	if lookup.isRewrite && lookup.appendsQuery {
@@ -207,7 +208,8 @@ func (d *configDecoder) convertEntry(lookup *mapLookup, conv *mapDecoder, at ent
 		if !ok {
 			continue
 		}
-		if l.Domain = domain; lookup.status == 410 {
+		l.Domain = domain
+		if lookup.status == 410 {
 			l.Enabled, l.Target = false, ""
 		}
 		if conv.source == "$host$uri" {

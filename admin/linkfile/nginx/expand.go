@@ -88,7 +88,8 @@ func (e *expander) inspect(src io.Reader) (blocks, includes bool, err error) {
 	err = eachLine(src, func(line string) error {
 		for at := 0; at < len(line) && !(blocks && includes); {
 			var s []byte
-			if s, at = scanner.next(line, at); !scanner.inMap {
+			s, at = scanner.next(line, at)
+			if !scanner.inMap {
 				e.classify(s)
 			}
 			opens := scanner.trackBlock(s)
@@ -139,7 +140,8 @@ func (e *expander) copy(src io.Reader, name string, depth int) error {
 			if err := e.copyFiles(included, name, at, depth); err != nil {
 				return err
 			}
-			if copied = end; scanner.inMap && len(e.Notices) > notices {
+			copied = end
+			if scanner.inMap && len(e.Notices) > notices {
 				copied = scanner.start // keep the directive, so that the decoder rejects it
 			}
 		}

@@ -49,7 +49,8 @@ func openDump(src io.ReaderAt) (*dump, error) {
 		} else if err != nil || strings.TrimSpace(line) != "" && !strings.HasPrefix(line, "nginx: ") {
 			return nil, nil
 		}
-		if offset = next; err != nil {
+		offset = next
+		if err != nil {
 			return d, nil
 		}
 	}

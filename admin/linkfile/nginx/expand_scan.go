@@ -29,7 +29,8 @@ type statementScanner struct {
 // line, including its terminator, and the offset after the statement. If no statement ends in the
 // line, it returns nil and len(line). The statement is valid until the next call.
 func (c *statementScanner) next(line string, from int) (statement []byte, end int) {
-	if c.start = -1; len(c.statement) == 0 {
+	c.start = -1
+	if len(c.statement) == 0 {
 		c.start = from
 	}
 	for i := from; i < len(line); i++ {
@@ -68,7 +69,8 @@ func (c *statementScanner) next(line string, from int) (statement []byte, end in
 	if len(c.statement) > 0 {
 		c.add('\n')
 	}
-	if c.inWord = false; c.inMap {
+	c.inWord = false
+	if c.inMap {
 		c.quote = 0 // an unclosed quote in a map entry ends with its line
 	}
 	return nil, len(line)

@@ -239,7 +239,8 @@ func (x *lexer) scanEscape() error {
 
 // add appends c to the current word. Bytes beyond maxWordLen are counted but not stored.
 func (x *lexer) add(c byte) {
-	if x.wordLen++; x.wordLen <= maxWordLen {
+	x.wordLen++
+	if x.wordLen <= maxWordLen {
 		x.buf = append(x.buf, c)
 	}
 }

@@ -226,7 +226,8 @@ func isDirective(name string) bool {
 // replayed as entries. If it is a configuration, they are top-level directives and are dropped.
 func (m *mapDecoder) setKind(kind fileKind) {
 	x := m.files[0].lexer
-	if m.kind = kind; kind == kindEntryList {
+	m.kind = kind
+	if kind == kindEntryList {
 		x.queue = append(m.buffered, x.queue...)
 	} else {
 		x.strict = false

@@ -81,7 +81,8 @@ func FlattenMap(dst io.Writer, o entry.Options, file *entry.Text) (*FlatMap, err
 			return nil, errors.Join(err, m.Close())
 		case it.Err != nil:
 			f.UsageMismatch = f.UsageMismatch || errors.Is(it.Err, ErrUsageMismatch)
-			if f.NumRejected++; f.NumRejected <= maxRejected {
+			f.NumRejected++
+			if f.NumRejected <= maxRejected {
 				f.Rejected = append(f.Rejected, it)
 			}
 		}

@@ -124,7 +124,8 @@ func (m *mapDecoder) checkUse(u mapUse) {
 		segments, appendsQuery = segments[:1], true
 	}
 	if m.Opts.AsUsed && m.flat != nil && status != 0 && len(segments) == 1 {
-		if m.Opts.AsUsed, m.Opts.Status = false, status; appendsQuery { // later uses are checked against this one
+		m.Opts.AsUsed, m.Opts.Status = false, status
+		if appendsQuery { // later uses are checked against this one
 			m.Opts.Query = link.QueryAppend
 		}
 		m.flat.Status, m.flat.Query = m.Opts.Status, m.Opts.Query

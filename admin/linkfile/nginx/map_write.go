@@ -193,7 +193,8 @@ func formatValue(l *link.Link) (string, error) {
 		return "", errors.New("it appends parameters to those of its target, and nginx cannot tell whether there are any")
 	}
 	value, fragment, ok := strings.Cut(value, "#")
-	if value += "${is_args}${args}"; ok {
+	value += "${is_args}${args}"
+	if ok {
 		value += "#" + fragment
 	}
 	return value, nil

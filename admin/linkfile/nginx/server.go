@@ -122,7 +122,8 @@ func (d *serverDecoder) handleStatement(s statement) error {
 		return &entry.FormatError{Line: s.line, Problem: `there is no block that this "}" could end`}
 	case s.end == '}':
 		last := d.blocks[len(d.blocks)-1]
-		if d.blocks = d.blocks[:len(d.blocks)-1]; last.kind == "server" {
+		d.blocks = d.blocks[:len(d.blocks)-1]
+		if last.kind == "server" {
 			d.endServer()
 		}
 	case s.err != nil:
@@ -232,7 +233,8 @@ func (d *serverDecoder) handleAction(at *entry.Item, s statement) error {
 		}
 	}
 	if loc != nil {
-		if at.Slug = entry.Clip(loc.path); loc.returned {
+		at.Slug = entry.Clip(loc.path)
+		if loc.returned {
 			return errors.New("an earlier return answers first")
 		}
 	}

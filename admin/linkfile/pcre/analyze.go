@@ -128,7 +128,8 @@ func HoistSlash(expr, value string) (string, string) {
 		switch {
 		case escaped || class || end >= 0:
 		case c == '(' && begin < 0 && (!strings.HasPrefix(expr[at+1:], "?") || strings.HasPrefix(expr[at+1:], "?<") || strings.HasPrefix(expr[at+1:], "?P<")):
-			if n++; n == int(capture[1]-'0') && depth == 0 {
+			n++
+			if n == int(capture[1]-'0') && depth == 0 {
 				begin = at
 			}
 		case c == ')' && begin >= 0 && depth == 1:

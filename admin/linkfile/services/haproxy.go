@@ -81,7 +81,8 @@ func (h *haproxyDecoder) link(key, value string) (*link.Link, error) {
 		if err != nil {
 			return nil, err
 		}
-		if l.Domain, l.Match, l.Slug = domain, link.Prefix, h.Opts.Prefix+"*"; h.Opts.Prefix == "" {
+		l.Domain, l.Match, l.Slug = domain, link.Prefix, h.Opts.Prefix+"*"
+		if h.Opts.Prefix == "" {
 			l.Slug = "/*"
 		}
 	}

@@ -60,7 +60,8 @@ func (p pathPattern) matchers(s *service, prefix, target string) ([]pathMatcher,
 		var next []pathPattern
 		for _, v := range variants {
 			t.present = split
-			if next = append(next, v.with(t)); split {
+			next = append(next, v.with(t))
+			if split {
 				next = append(next, v)
 			}
 		}
@@ -152,7 +153,8 @@ func (p pathPattern) regexMatcher(s *service, prefix string, absent map[string]s
 		if t.modifier == '*' || t.modifier == '+' {
 			group = fmt.Sprintf("(?:%s)(?:%s(?:%[1]s))*", group, text)
 		}
-		if group = text + "(" + group + ")"; !t.present && (t.modifier == '*' || t.modifier == '?') {
+		group = text + "(" + group + ")"
+		if !t.present && (t.modifier == '*' || t.modifier == '?') {
 			group = "(?:" + group + ")?"
 		}
 		m.slug += group

@@ -59,7 +59,8 @@ func (d *netlifyDecoder) loadTables(text string) ([]configEntry[map[string]any],
 	}
 	entries := make([]configEntry[map[string]any], len(config.Redirects))
 	for i, table := range config.Redirects {
-		if entries[i].value, entries[i].line = table, 1; i < len(lines) { // an inline array has no headers
+		entries[i].value, entries[i].line = table, 1
+		if i < len(lines) { // an inline array has no headers
 			entries[i].line = lines[i]
 		}
 	}
@@ -72,7 +73,8 @@ func scanTOML(text string) (headers []int, err error) {
 	bare := tomlText.ReplaceAllStringFunc(text, func(s string) string { return strings.Repeat("\n", strings.Count(s, "\n")) })
 	number, depth := 0, 0
 	for line := range strings.Lines(bare) {
-		if number++; redirectsTable.MatchString(line) {
+		number++
+		if redirectsTable.MatchString(line) {
 			headers = append(headers, number)
 		}
 		dots := 0
@@ -100,7 +102,8 @@ func (d *netlifyDecoder) convertTable(at *entry.Item, table map[string]any) (err
 	l := redirectLine{status: cmp.Or(d.Opts.Status, 301)}
 	l.from, _ = table["from"].(string)
 	l.to, _ = table["to"].(string)
-	if at.Slug = entry.Clip(l.from); l.from == "" || !isTarget(l.to) {
+	at.Slug = entry.Clip(l.from)
+	if l.from == "" || !isTarget(l.to) {
 		return errors.New(`want a path and a target, as in from = "/old" and to = "https://example.com/new"`)
 	}
 	for _, key := range slices.Sorted(maps.Keys(table)) {

@@ -128,7 +128,8 @@ func (p *scriptParser) parseReturnedArray() (*scriptValue, error) {
 	}
 	inParentheses := p.peek(1) == "[" && p.accept("(")
 	if name := p.peek(0); name != "[" {
-		if p.pos++; !p.endsExpression() || !p.seekConstant(name) {
+		p.pos++
+		if !p.endsExpression() || !p.seekConstant(name) {
 			return nil, p.errorf("%w", errComputed)
 		}
 	}
@@ -156,7 +157,8 @@ func (p *scriptParser) seekConstant(name string) bool {
 		if use.peek(0) == "." {
 			return false
 		}
-		if use.skipType("="); p.tokens[i-1].text == "const" && use.accept("=") {
+		use.skipType("=")
+		if p.tokens[i-1].text == "const" && use.accept("=") {
 			found = use.pos
 		}
 	}

@@ -199,7 +199,8 @@ func cutGroup(s string) (expr, rest string, err error) {
 		case '(':
 			depth++
 		case ')':
-			if depth--; depth > 0 {
+			depth--
+			if depth > 0 {
 				continue
 			}
 			x, err := pcre.Parse(s[1:i], false)

@@ -322,7 +322,8 @@ func (d *configDecoder[T]) read() (v T, line int, err error) {
 		if err != nil {
 			return v, 0, err
 		}
-		if d.loaded = true; len(d.entries) == 0 {
+		d.loaded = true
+		if len(d.entries) == 0 {
 			d.Text.Note(0, "", "the file has no redirects")
 		}
 	}

@@ -216,7 +216,8 @@ func (p *scriptParser) skipExpression(end string) error {
 		case text == "(" || text == "[" || text == "{":
 			depth++
 		case text == ")" || text == "]" || text == "}":
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return p.errorf("found %q, want %q", text, end)
 			}
 		}

@@ -31,7 +31,8 @@ func stringConstants(tokens []scriptToken) map[string]*string {
 			if p.peek(0) != "=" || !isString(value) {
 				break
 			}
-			if p.pos += 2; p.peek(0) == "as" && p.peek(1) == "const" {
+			p.pos += 2
+			if p.peek(0) == "as" && p.peek(1) == "const" {
 				p.pos += 2
 			}
 			if t.text == "const" && !repeated && slices.Contains(declarationEnds, p.peek(0)) {
@@ -44,7 +45,8 @@ func stringConstants(tokens []scriptToken) map[string]*string {
 	for i := 2; i+1 < len(tokens); i++ {
 		assigns := tokens[i].text == "=" && tokens[i+1].text != "=" && tokens[i-2].text != "."
 		if name := tokens[i-1].text; assigns && values[name] != nil {
-			if assignments[name]++; assignments[name] > 1 {
+			assignments[name]++
+			if assignments[name] > 1 {
 				values[name] = nil
 			}
 		}

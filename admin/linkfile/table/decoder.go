@@ -244,7 +244,8 @@ func (r *tableDecoder) nextRow() (row, error) {
 			r.text.Note(line, it.Slug, "rows whose old and new address are the same were skipped")
 			continue
 		}
-		if it.Line = line; it.Link != nil && c.Separator == 0 {
+		it.Line = line
+		if it.Link != nil && c.Separator == 0 {
 			r.bytesRead += len(it.Link.Target) // It may come from a hyperlink.
 		}
 		return it, nil

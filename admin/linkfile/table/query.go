@@ -191,7 +191,8 @@ func (x *row) finishRules() {
 	}
 	x.KeepStored = func(l, stored *link.Link) {
 		isUnlisted := func(rule link.Rule) bool { return indexCondition(rules, rule) < 0 }
-		if keep(l, stored); rulesOnly && (stored.Target != "" || slices.ContainsFunc(stored.Rules, isUnlisted)) {
+		keep(l, stored)
+		if rulesOnly && (stored.Target != "" || slices.ContainsFunc(stored.Rules, isUnlisted)) {
 			*l = *stored // Nothing changes for the visitors that the table has no row for.
 		}
 		l.Rules = slices.Clone(stored.Rules)

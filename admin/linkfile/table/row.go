@@ -153,7 +153,8 @@ func (r *tableDecoder) completeRow(it *row, how comparison, explicit entry.Expli
 		if isTable && how == asWritten {
 			it.query = cutQuery(l)
 		}
-		if err = r.convertSlug(&it.Item, how, &explicit, line); isTable && l.Match != link.Regex {
+		err = r.convertSlug(&it.Item, how, &explicit, line)
+		if isTable && l.Match != link.Regex {
 			l.Priority = 0 // Other systems give every row one.
 		}
 	}

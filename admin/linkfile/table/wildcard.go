@@ -159,7 +159,8 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	case isUsed && !isClear:
 		return placeholderError("slug", p.placeholders[0])
 	case isPattern && isClear && p.isPrefix():
-		if l.Slug, l.Target = cmp.Or(p.texts[0][1:], "/")+"*", target; isUsed {
+		l.Slug, l.Target = cmp.Or(p.texts[0][1:], "/")+"*", target
+		if isUsed {
 			r.text.Note(line, "", "$1 or * in the target of a slug that ends in * became {+path}, the rest of the path")
 		}
 	case isPattern && isClear:

@@ -31,7 +31,8 @@ func ParametersOf(query []byte, fn func(name, value string)) {
 		if !ok || d == dimension.Cost || seen[d] {
 			continue
 		}
-		if seen[d] = true; len(value) > 0 {
+		seen[d] = true
+		if len(value) > 0 {
 			fn(d.Name(), string(unescape(value)))
 		}
 	}

@@ -212,7 +212,8 @@ func (r *partRows) choose(e *Erasure, inLog bool) (bool, error) {
 		case k.visitor != 0 && !inLog && slices.Contains(e.Visitors, k.visitor):
 			visits = append(visits, row)
 			place := rowKey{link: k.link, slot: k.slot}
-			if resolved[place] = true; !e.unlocated[place] && !e.visits[rowKey{link: k.link, slot: k.slot, visitor: k.visitor}] {
+			resolved[place] = true
+			if !e.unlocated[place] && !e.visits[rowKey{link: k.link, slot: k.slot, visitor: k.visitor}] {
 				e.Unidentified++
 			}
 		case !e.slots[k.slot]:

@@ -124,7 +124,8 @@ func (p *Part) groupFromTotals(by []Partition, codes *Column) (*Part, map[*Colum
 	}
 	replaced := map[*Column]*Column{codes: t.columns[Codes]}
 	for _, c := range by {
-		if replaced[c.Column] = t.columns[only]; c.N == 1 {
+		replaced[c.Column] = t.columns[only]
+		if c.N == 1 {
 			replaced[c.Column] = c.withRows(make([]uint32, t.Rows))
 		}
 	}
@@ -183,7 +184,8 @@ func (p *Part) newGroupedPart(by []Partition, codes *Column, s *groupBuffer, gro
 			continue
 		}
 		cost := s.costs[key]
-		if s.costs[key] = 0; !billable[key&(1<<codes.Width-1)] {
+		s.costs[key] = 0
+		if !billable[key&(1<<codes.Width-1)] {
 			cost = 0
 		}
 		g.Costs = append(g.Costs, cost)

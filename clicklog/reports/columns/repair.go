@@ -81,7 +81,8 @@ func (s *Store) addMissing() {
 		for file := range strings.FieldsSeq(names) {
 			file, damaged := strings.CutPrefix(file, damagedPrefix)
 			if n, ok := parseName(file); ok {
-				if listed = append(listed, n); damaged {
+				listed = append(listed, n)
+				if damaged {
 					s.damaged.Store(n, true)
 				}
 			}
@@ -212,7 +213,8 @@ func (s *Store) Replace(from, to uint64, staged []PartName) error {
 		if s.Damaged(n) {
 			s.markMissing(n)
 		}
-		if add(n, filepath.Join(s.dir, n.file()), os.Link); s.Damaged(n) {
+		add(n, filepath.Join(s.dir, n.file()), os.Link)
+		if s.Damaged(n) {
 			damaged = append(damaged, parts[len(parts)-1])
 		}
 	}

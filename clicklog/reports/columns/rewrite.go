@@ -39,7 +39,8 @@ func (p *Part) replaceColumns(replaced []*editedColumn) ([]byte, error) {
 	for _, name := range slices.Sorted(maps.Keys(p.directory.Columns)) {
 		info := p.directory.Columns[name]
 		if i := slices.IndexFunc(replaced, func(c *editedColumn) bool { return c.name == name }); i >= 0 {
-			if e.totals = nil; info.Totals != nil {
+			e.totals = nil
+			if info.Totals != nil {
 				e.totals = totals
 			}
 			values, ids := replaced[i].compact()

@@ -92,7 +92,8 @@ func OpenStore(dir string) (*Store, error) {
 		}
 		// A crash during Write left two versions of the same part. Keep the newer version.
 		stale := s.parts[last]
-		if s.parts[last] = n; stale.Next > n.Next {
+		s.parts[last] = n
+		if stale.Next > n.Next {
 			s.parts[last], stale = stale, n
 		}
 		if err := durable.Remove(filepath.Join(dir, stale.file())); err != nil && !errors.Is(err, syscall.EROFS) {

@@ -25,7 +25,8 @@ type totalsEncoder struct {
 func (b *Builder) newTotalsEncoder() *totalsEncoder {
 	t := &totalsEncoder{codes: b.codes.ids, numCodes: len(b.codes.values), noteCode: -1, costIDs: b.dimensions[dimension.Cost].ids, paid: make([]bool, len(b.codes.values))}
 	for i, code := range b.codes.values {
-		if t.paid[i] = Code(code).Kind() == click.KindClick; Code(code) == NoteCode {
+		t.paid[i] = Code(code).Kind() == click.KindClick
+		if Code(code) == NoteCode {
 			t.noteCode = i
 		}
 	}

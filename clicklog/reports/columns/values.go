@@ -67,7 +67,8 @@ func (p *Part) Values(row int, names []string) (values []Value, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.Fill(id[:], row); c.Values[id[0]] != "" {
+		c.Fill(id[:], row)
+		if c.Values[id[0]] != "" {
 			values = append(values, Value{name, strings.Clone(c.Values[id[0]])})
 		}
 	}

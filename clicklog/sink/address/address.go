@@ -247,7 +247,8 @@ func (a Address) Redact(err error) error {
 // [sinkerr.Fault].
 func (a Address) Classify(err error, fault bool) error {
 	fault = fault || IsTLSFault(err)
-	if err = a.Redact(err); fault {
+	err = a.Redact(err)
+	if fault {
 		return sinkerr.Fault(err)
 	}
 	return err

@@ -210,7 +210,8 @@ func TestBadRecordsDieAlone(t *testing.T) {
 func TestWhatWasAcceptedBeforeAnOutageStays(t *testing.T) {
 	c, requests := newCollector(t), 0
 	c.play(func(w http.ResponseWriter, lines []string) bool {
-		if requests++; requests > 3 {
+		requests++
+		if requests > 3 {
 			w.WriteHeader(http.StatusBadGateway)
 			return true
 		}

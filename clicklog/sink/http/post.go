@@ -148,7 +148,8 @@ func (s *Sink) transportError(ctx context.Context, err error) error {
 		return timeoutError{fmt.Errorf("no answer within %v: %w", s.timeout, err)}
 	}
 	fault := address.IsTLSFault(err) || errors.Is(err, http.ErrSchemeMismatch)
-	if err = fmt.Errorf("no answer: %w", err); fault {
+	err = fmt.Errorf("no answer: %w", err)
+	if fault {
 		return sinkerr.Fault(err)
 	}
 	return err

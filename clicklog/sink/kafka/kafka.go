@@ -88,7 +88,8 @@ func (s *Sink) deliver(ctx context.Context, pending []*message.Message) error {
 		switch {
 		case err == nil:
 		case !isRejection(err):
-			if s.healthy = false; isTopicMissing(err) {
+			s.healthy = false
+			if isTopicMissing(err) {
 				// The client remembers the topic's ID, and would never accept a recreated topic.
 				s.disconnect()
 			}

@@ -93,7 +93,8 @@ func (f *inFlight) complete(i int, err error) {
 	if err != nil && i < f.firstFailed {
 		f.firstFailed, f.err = i, err
 	}
-	if f.remaining--; f.remaining == 0 {
+	f.remaining--
+	if f.remaining == 0 {
 		close(f.done)
 	}
 }

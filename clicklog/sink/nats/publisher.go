@@ -103,7 +103,8 @@ func (d *dialer) close() {
 // fail marks the publisher as unusable because of err. Only the first call has an effect.
 func (p *publisher) fail(err error) {
 	p.once.Do(func() {
-		if p.err = err; err == nil {
+		p.err = err
+		if err == nil {
 			p.err = nats.ErrConnectionClosed
 		}
 		close(p.done)

@@ -87,7 +87,8 @@ func (c *client) store(ctx context.Context, name, contentType string, content fu
 	if err != nil {
 		return err
 	}
-	if r.ContentLength = size; size > 0 {
+	r.ContentLength = size
+	if size > 0 {
 		r.Body = io.NopCloser(content())
 		r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(content()), nil }
 	}

@@ -69,7 +69,8 @@ func TestIdleConnectionClosed(t *testing.T) {
 	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		if requests++; requests == 2 {
+		requests++
+		if requests == 2 {
 			panic(http.ErrAbortHandler) // closes the connection without a response
 		}
 		b, err := io.ReadAll(r.Body)

@@ -104,7 +104,8 @@ func (d *Detector) checkEditsOf(ctx context.Context, w *watchedLink, now time.Ti
 		if o.stopped {
 			alert = w.describeBreakage(c, &o, i > 0)
 		}
-		if edits++; edits == maxEdits || !o.stopped && o.observed > 0 {
+		edits++
+		if edits == maxEdits || !o.stopped && o.observed > 0 {
 			break
 		}
 	}

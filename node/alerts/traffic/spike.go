@@ -51,7 +51,8 @@ func (d *Detector) checkSpikes(ctx context.Context, links []*watchedLink, now ti
 			s.minutes, s.alert = 0, nil
 			continue
 		}
-		if s.minutes++; s.minutes >= spikeMinutes {
+		s.minutes++
+		if s.minutes >= spikeMinutes {
 			s.alert = w.newAlert(now.Add(-time.Duration(s.minutes) * time.Minute))
 			s.alert.Message = fmt.Sprintf("the link %s gets %d clicks a minute, and usually %.1f at this time of day", s.alert.Subject, w.clicks, s.usual)
 		}

@@ -86,7 +86,8 @@ func TestUsersTextStaysText(t *testing.T) {
 			if !strings.Contains(text, "@everyone") {
 				return
 			}
-			if found++; !isInert(parent, text) || strings.Contains(text, "\nResolved") || strings.Contains(text, "\u202e") {
+			found++
+			if !isInert(parent, text) || strings.Contains(text, "\nResolved") || strings.Contains(text, "\u202e") {
 				t.Errorf("%s would interpret %q in %v", format, text, parent)
 			}
 		})

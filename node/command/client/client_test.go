@@ -56,7 +56,8 @@ func TestNodeThatFreezes(t *testing.T) {
 			asked := 0
 			node := roundTripFunc(func(r *http.Request) (*http.Response, error) {
 				if r.URL.Path == "/livez" {
-					if asked++; asked == 1 {
+					asked++
+					if asked == 1 {
 						return &http.Response{StatusCode: 200, Body: http.NoBody}, nil
 					}
 				} else if begun {

@@ -29,11 +29,15 @@ func TestListsOfTruncatedAddresses(t *testing.T) {
 			entry := []netip.Prefix{netip.MustParsePrefix(tt.entry)}
 			want := []string{"ua_empty"} // the visits have no other signal
 			if list == "block" {
-				if p.Block = entry; tt.listed {
+				p.Block = entry
+				if tt.listed {
 					want = []string{"blocklist", "ua_empty"}
 				}
-			} else if p.Allow = entry; tt.listed {
-				want = nil
+			} else {
+				p.Allow = entry
+				if tt.listed {
+					want = nil
+				}
 			}
 			c := click.Click{Time: time.Unix(1_800_000_000, 0), Status: 302, IP: []byte(tt.ip), IPKey: []byte(tt.key)}
 			if j := New(&p, new(bytes.Buffer)).judge(&c, nil); !slices.Equal(j.Reasons, want) {

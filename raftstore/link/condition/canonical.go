@@ -46,7 +46,8 @@ func (c *Condition) Canonicalize(host HostFunc) error {
 	if err := not.Canonicalize(host); err != nil {
 		return strictjson.InField("not", err)
 	}
-	if c.Not = &not; not.Empty() {
+	c.Not = &not
+	if not.Empty() {
 		c.Not = nil
 	}
 	return nil

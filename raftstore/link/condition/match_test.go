@@ -250,7 +250,8 @@ func TestUnknownZone(t *testing.T) {
 	}
 	c.TZ = "Europe/Berlin"
 	b := c.Append(nil, f.Zones)
-	if f.Zones = nil; condition.Match(b, f) {
+	f.Zones = nil
+	if condition.Match(b, f) {
 		t.Error("hours hold without zones")
 	}
 }

@@ -65,7 +65,8 @@ func (c *cluster) finish(id string, more Counts, want Stage, nodes ...string) *O
 	o := c.order(id)
 	for _, node := range nodes {
 		p := o.Nodes[node]
-		if p.Round = o.Round; o.Stage == Purging {
+		p.Round = o.Round
+		if o.Stage == Purging {
 			p.Purged = o.Index
 		}
 		p.Add(more)

@@ -74,7 +74,8 @@ func (c *Click) appendDetails(dst []byte) []byte {
 func (c *Click) readDetails(d *record.Decoder) {
 	c.Node = d.String("node id")
 	visitor := d.Uvarint("visitor")
-	if c.Visitor = uint32(visitor); visitor > math.MaxUint32 {
+	c.Visitor = uint32(visitor)
+	if visitor > math.MaxUint32 {
 		d.Fail("visitor")
 	}
 }
@@ -92,7 +93,8 @@ func readClicks(b *bbolt.Bucket, id string) (clicks []Click, err error) {
 			return nil, err
 		}
 		c, d := Click{ID: string(clickID)}, record.Decode(body)
-		if c.readDetails(&d); d.Done() != nil {
+		c.readDetails(&d)
+		if d.Done() != nil {
 			return nil, d.Err()
 		}
 		clicks = append(clicks, c)

@@ -184,7 +184,8 @@ func (n *simNode) isolate(cut bool) {
 	n.sim.mu.Lock()
 	defer n.sim.mu.Unlock()
 	n.partitioned = cut
-	if n.updates = nil; !cut && n.manager != nil {
+	n.updates = nil
+	if !cut && n.manager != nil {
 		n.load()
 	}
 }

@@ -95,7 +95,8 @@ func (t *Targets) BrokenOf(l *link.Link) (broken []Broken) {
 		if !ok {
 			b, ok = known[s.URL]
 		}
-		if b.URL = s.Target; ok && !slices.Contains(broken, b) {
+		b.URL = s.Target
+		if ok && !slices.Contains(broken, b) {
 			broken = append(broken, b)
 		}
 	}

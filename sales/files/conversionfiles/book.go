@@ -337,7 +337,8 @@ func (b *booking) bookOrder(o *order, template *conversions.Conversion) {
 	case !o.exists():
 		o.outcome = api.RowBooked
 	case !o.known.Equal(&next.Version):
-		if o.outcome = api.RowChanged; o.mayLackItems() {
+		o.outcome = api.RowChanged
+		if o.mayLackItems() {
 			b.out.Note(int(o.rows[0].line), "the items of an order replaced a higher payout; if the file lacks some of its items, undo this import and export whole orders")
 		}
 	default:
@@ -368,7 +369,8 @@ func (b *booking) flush() (err error) {
 	for i, o := range b.orders {
 		switch results[i].Outcome {
 		case conversions.Booked:
-			if b.count(o.rows, o.outcome); b.change != 0 && b.out.Change == "" {
+			b.count(o.rows, o.outcome)
+			if b.change != 0 && b.out.Change == "" {
 				b.out.Change = strconv.FormatUint(b.change, 10)
 			}
 		case conversions.Duplicate:

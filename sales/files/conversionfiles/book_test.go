@@ -130,7 +130,8 @@ func (b *bookingTest) file(rows string, o api.ConversionTableOptions) (out api.T
 	if err := NewImporter(b, b, b).book(b.ctx, func(yield func(Sale, error) bool) {
 		for i, text := range strings.Split(rows, ";") {
 			s := b.parse(text)
-			if s.Line = i + 2; !yield(s, nil) {
+			s.Line = i + 2
+			if !yield(s, nil) {
 				return
 			}
 		}

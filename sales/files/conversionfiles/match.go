@@ -90,7 +90,8 @@ func (m *matcher) addGroup(group []*saleRow) {
 			partOf = map[*saleRow]*conversions.State{}
 		}
 		part := m.byTxID[r.otherIDs()[i]]
-		if partOf[r], column = part, i; len(parts) < 2 && !slices.Contains(parts, part) {
+		partOf[r], column = part, i
+		if len(parts) < 2 && !slices.Contains(parts, part) {
 			parts = append(parts, part) // Only whether there are several matters.
 		}
 	}

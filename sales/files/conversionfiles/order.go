@@ -204,7 +204,8 @@ func (o *order) nextState(defaultCurrency string, hasLedger bool) (next conversi
 	}
 	// An order of which nothing is left is canceled. One that already is canceled keeps its amount.
 	if next.Payout.IsZero() && len(next.Corrections)+len(s.corrections) > 0 {
-		if next.Status = conversions.Rejected; !counts(&current) {
+		next.Status = conversions.Rejected
+		if !counts(&current) {
 			next = current
 		}
 	}

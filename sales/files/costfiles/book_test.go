@@ -40,7 +40,8 @@ func (s *fakeStore) ImportCosts(_ context.Context, _ string, list []costs.Cost, 
 		if old, ok := s.booked[key]; ok && old.Source.Name != c.Source.Name {
 			return 0, fmt.Errorf("the sources %q and %q both have %s", old.Source.Name, c.Source.Name, key)
 		}
-		if s.booked[key] = c; c.Amount.IsZero() {
+		s.booked[key] = c
+		if c.Amount.IsZero() {
 			delete(s.booked, key)
 		}
 	}
@@ -60,7 +61,8 @@ type testFile struct {
 }
 
 func (s *fakeStore) bookFile(f testFile, o api.CostTableOptions) (out api.CostImportResult, err error) {
-	if o.Source = f.source; o.Zone == nil {
+	o.Source = f.source
+	if o.Zone == nil {
 		o.Zone = time.UTC
 	}
 	if name, value, ok := strings.Cut(f.filter, ":"); ok {

@@ -164,7 +164,8 @@ func (e *earningsReader) earnerOfRow(cells []sheet.Cell) (id string, _ earner) {
 	key := [2]string{e.selectors[i].name, strings.Clone(id)}
 	to, ok := e.earners[key]
 	if !ok {
-		if to = e.earnerOf(key[0], key[1]); len(e.earners) < maxCached {
+		to = e.earnerOf(key[0], key[1])
+		if len(e.earners) < maxCached {
 			e.earners[key] = to
 		}
 	}

@@ -124,11 +124,13 @@ func (f *File) describe(out *api.TableImportResult) error {
 		row, ok := f.parseRow(r)
 		switch {
 		case !ok:
-			if out.Ignored++; !r.Skipped && !r.HasAmount {
+			out.Ignored++
+			if !r.Skipped && !r.HasAmount {
 				out.Note(r.Line, "rows without an amount were skipped")
 			}
 		case r.Err == nil && f.coversSeveralDays(r.Cells):
-			if periods++; firstPeriod == nil {
+			periods++
+			if firstPeriod == nil {
 				firstPeriod = textfile.NewFormatError(r.Line, f.periodError(r.Cells))
 			}
 		case row.Err == nil && row.Void:

@@ -33,7 +33,8 @@ func (t *Table) findDecimalMark() {
 	if t.mapping.Decimal != "" {
 		point, comma = t.mapping.Decimal == markNames['.'], t.mapping.Decimal == markNames[',']
 	}
-	if f.bothMarks = point && comma; !point && !comma {
+	f.bothMarks = point && comma
+	if !point && !comma {
 		for _, c := range t.Columns {
 			if c.numbers+c.percentages == c.sampled && !c.Most(sheet.IsRounded) && (c.percentages > 0 || c.signs != nil || t.IsMetric(c)) {
 				point, comma = point || c.point, comma || c.comma
@@ -41,7 +42,8 @@ func (t *Table) findDecimalMark() {
 		}
 	}
 	if point != comma {
-		if f.decimal = ','; point {
+		f.decimal = ','
+		if point {
 			f.decimal = '.'
 		}
 	}
@@ -121,7 +123,8 @@ func (t *Table) readAmount(r *Row) (err error) {
 	if r.Amount, err = a.Value(decimal); err != nil {
 		return invalid("%v", err)
 	}
-	if r.HasAmount = true; t.amount.shift != 0 {
+	r.HasAmount = true
+	if t.amount.shift != 0 {
 		if a.Decimal != 0 && a.HasFraction() {
 			r.HasAmount = false
 			return invalid("has decimals, although the column %s counts fractions of the currency", t.amount.Quoted())

@@ -23,7 +23,8 @@ var wordlikeCurrencies = sheet.NewWords(`all, top, try, cup, pen, mad, bob, gel,
 // CutCurrency removes the currency from a column name or title, such as "Cost (EUR)" or "Provision
 // in €". It returns no currencies if the text mentions none, or several that differ.
 func CutCurrency(text string) (rest string, currencies []string) {
-	if rest = text; len(text) > maxNameLen {
+	rest = text
+	if len(text) > maxNameLen {
 		return text, nil
 	}
 	matches := wordOrSign.FindAllStringSubmatchIndex(text, -1)
@@ -141,7 +142,8 @@ func (t *Table) checkOtherCurrencies() {
 				!unspecified && derivedStems.In(c.Title)
 			if (differs || unspecified) && !settled {
 				likely := t.currency == nil && f.inFile == nil && (unspecified || !t.spec.UnrelatedStems.In(c.Title)) || t.spec.AmountStems.In(c.Title)
-				if t.DoubtSkipped(c, "currencies", Currency, likely); likely {
+				t.DoubtSkipped(c, "currencies", Currency, likely)
+				if likely {
 					t.currency = c
 					t.findCurrency()
 					return

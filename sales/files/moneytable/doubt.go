@@ -52,7 +52,8 @@ func (t *Table) DoubtMissing(problem *advice.Message, field string) {
 func (t *Table) DoubtSkipped(c *Column, looksLike, field string, likely bool) {
 	m := advice.Newf("the column %s would be skipped, but its values look like %s, such as %s", c.Quoted(), looksLike, c.Examples())
 	use, skip := advice.Column(field, c.Name), advice.Set("skip_column", c.Name)
-	if c.Explicit = true; likely {
+	c.Explicit = true
+	if likely {
 		t.Doubt(m.InText("; to use it, set column=%s=%s, or else skip_column=%[2]s", field, Argument(c.Name)).Offer(use, skip))
 		t.replace(c, field)
 	} else {

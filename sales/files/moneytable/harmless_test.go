@@ -75,7 +75,8 @@ func (s *style) pick(all map[string]filler) map[string]filler {
 // fill adds the columns to the last row of r.
 func (s *style) fill(r *report, columns map[string]filler, units int64) {
 	for _, name := range slices.Sorted(maps.Keys(columns)) {
-		if r.rows[len(r.rows)-1][name] = columns[name](s, units); !slices.Contains(r.names, name) {
+		r.rows[len(r.rows)-1][name] = columns[name](s, units)
+		if !slices.Contains(r.names, name) {
 			r.names = append(r.names, name)
 		}
 	}

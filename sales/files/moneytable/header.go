@@ -20,7 +20,8 @@ func newColumns(names []string) []*Column {
 		if seen[name] {
 			c.Name = sheet.Position(i)
 		}
-		if seen[name] = true; len(name) <= maxNameLen {
+		seen[name] = true
+		if len(name) <= maxNameLen {
 			c.Title, c.currencies = CutCurrency(name)
 			c.Title, c.shift = cutUnit(c.Title)
 		}
@@ -41,7 +42,8 @@ func cutUnit(name string) (rest string, shift int32) {
 	if m == nil {
 		return name, 0
 	}
-	if shift = -2; strings.EqualFold(m[1], "micros") {
+	shift = -2
+	if strings.EqualFold(m[1], "micros") {
 		shift = -6
 	}
 	return strings.Replace(name, m[0], " ", 1), shift

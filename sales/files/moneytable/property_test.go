@@ -54,13 +54,15 @@ func (s *style) follow(err error, m *api.TableMapping) bool {
 	}
 	switch c := a.Choices[0]; c.Parameter {
 	case "column":
-		if m.Columns[c.Field] = c.Value; c.Value == "" {
+		m.Columns[c.Field] = c.Value
+		if c.Value == "" {
 			m.Columns[c.Field] = s.columns[c.Field]
 		}
 	case "skip_column":
 		m.SkipColumns = append(m.SkipColumns, c.Value)
 	case "currency":
-		if m.Currency = c.Value; c.Value == "" {
+		m.Currency = c.Value
+		if c.Value == "" {
 			m.Currency = s.money.code
 		}
 	case "decimal":
@@ -114,7 +116,8 @@ func checkLayouts(t *testing.T, generate func(*style) (file string, want totals)
 		filesByRuns[runs]++
 	}
 	atOnce, others := filesByRuns[1], filesByRuns[2]+filesByRuns[3]
-	if t.Logf("files that need 1, 2 and 3 runs: %v", filesByRuns[1:]); atOnce < 9*others {
+	t.Logf("files that need 1, 2 and 3 runs: %v", filesByRuns[1:])
+	if atOnce < 9*others {
 		t.Errorf("%d files need an option and %d don't, want at most one in ten", others, atOnce)
 	}
 }
@@ -211,7 +214,8 @@ func TestCostsInAnyLayout(t *testing.T) {
 				want.add(s.decimalOf(units), day, campaign, s.money.code)
 				daySum += units
 			}
-			if sum += daySum; dailyTotals {
+			sum += daySum
+			if dailyTotals {
 				r.rows = append(r.rows, map[string]sheettest.Cell{s.day: s.dayCell(day), s.campaign: {Text: s.total + ": Account"}, cost: s.amountCell(daySum)})
 			}
 		}

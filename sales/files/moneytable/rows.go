@@ -78,7 +78,8 @@ func (t *Table) Check(l Layout) error {
 	}
 	l.Attributes = slices.DeleteFunc(append(slices.Clone(l.Attributes), t.currency), func(c *Column) bool { return c == nil })
 	// Without its keys, every row would look like a total.
-	if t.layout = l; !t.lacksColumn {
+	t.layout = l
+	if !t.lacksColumn {
 		if err := t.checkTotals(); err != nil {
 			return err
 		}
@@ -105,7 +106,8 @@ func (t *Table) Rows() iter.Seq2[*Row, error] {
 			if err = t.classify(&r, group); err != nil {
 				break
 			}
-			if r.Skipped = r.kind == totalRow || r.kind == noteRow || t.totalLines[r.Line]; !yield(&r, nil) {
+			r.Skipped = r.kind == totalRow || r.kind == noteRow || t.totalLines[r.Line]
+			if !yield(&r, nil) {
 				return
 			}
 		}

@@ -122,14 +122,16 @@ func (t *Table) addMarked(r *Row, breakdowns []*breakdown) {
 		if m == noMarker {
 			continue
 		}
-		if b.marked++; b.marked > maxSummaries {
+		b.marked++
+		if b.marked > maxSummaries {
 			continue
 		}
 		key := t.groupOf(r, b)
 		g := b.groups[key]
 		if g == nil {
 			g = &rowGroup{weakest: m}
-			if b.groups[key] = g; m == nameMarker {
+			b.groups[key] = g
+			if m == nameMarker {
 				g.name = strings.Clone(r.Cells[b.Index].Text)
 			}
 		}

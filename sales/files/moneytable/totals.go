@@ -77,7 +77,8 @@ func (s *scope) possibleTotals() []sum {
 	}
 	currencies, statuses := map[string]bool{"*": true}, map[string]int{}
 	for p := range s.parts {
-		if currencies[p.currency] = true; statuses[p.status] == 0 {
+		currencies[p.currency] = true
+		if statuses[p.status] == 0 {
 			statuses[p.status] = 1 << len(statuses)
 		}
 	}
@@ -223,7 +224,8 @@ func (y *tally) add(t *Table, r *Row) {
 	y.block = y.block.plus(amount)
 	for _, s := range []*scope{&y.file, y.periods[period]} {
 		if s != nil {
-			if s.add(amount, p); period != "" {
+			s.add(amount, p)
+			if period != "" {
 				s.largest.add(r, t.layout.Keys)
 			}
 		}
@@ -318,7 +320,8 @@ func (l *largestRow) add(r *Row, keys []*Column) {
 	case order > 0 || l.rows == 0:
 		l.amount, l.rows = r.Amount, 1
 	case order == 0:
-		if l.rows++; l.marked {
+		l.rows++
+		if l.marked {
 			return
 		}
 	default:

@@ -79,7 +79,8 @@ func (p *Plan) nameOf(v *api.ImportedPartner) (string, error) {
 			namesakes = append(namesakes, other)
 		}
 	}
-	if slices.Sort(namesakes); len(namesakes) > 1 {
+	slices.Sort(namesakes)
+	if len(namesakes) > 1 {
 		return "", advice.Newf("several partners are called %q; write %s instead", v.Label, api.OneOf(namesakes)).WithCode(advice.NameTaken)
 	}
 	if other := known.Value.DisplayName; other != "" && !strings.EqualFold(other, v.Label) && !strings.EqualFold(name, v.Label) {

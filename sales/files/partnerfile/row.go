@@ -178,7 +178,8 @@ func withClickID(target string) string {
 	case !strings.HasSuffix(address, "?") && !strings.HasSuffix(address, "&"):
 		address += "&"
 	}
-	if address += parameter + "={click_id}"; hasFragment {
+	address += parameter + "={click_id}"
+	if hasFragment {
 		return address + "#" + fragment
 	}
 	return address

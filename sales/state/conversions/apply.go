@@ -199,7 +199,8 @@ func (c *conversionTx) book(node string, item *Conversion, oldest time.Time) (Re
 	if err != nil || r.Outcome != Booked {
 		return r, err
 	}
-	if p.Seq = r.Seq; c.Change != nil {
+	p.Seq = r.Seq
+	if c.Change != nil {
 		if err := c.recordByHand(&p, prev); err != nil {
 			return r, err
 		}
@@ -210,7 +211,8 @@ func (c *conversionTx) book(node string, item *Conversion, oldest time.Time) (Re
 // publish queues the new version p for node's click log and for partners. prev is the version that
 // p replaces, or nil.
 func (c *conversionTx) publish(node string, p *Pending, prev *storedVersion) error {
-	if p.Number = c.next; prev != nil {
+	p.Number = c.next
+	if prev != nil {
 		p.Previous = &prev.Version
 	}
 	if err := c.addToOutbox(node, p); err != nil {

@@ -57,7 +57,8 @@ func (l ledgerView) buildBlock(dst []byte, s span, columns []string) (_ []byte, 
 		if b.full() {
 			return b.append(dst), p, nil
 		}
-		if e.id = p.entry(); value == nil {
+		e.id = p.entry()
+		if value == nil {
 			if value = l.entries.Get(e.id[:]); value == nil {
 				continue
 			}
@@ -193,7 +194,8 @@ func (l ledgerView) nextPack(from, until position, size int) (Pack, bool) {
 					split = p
 				}
 				// Up to half as many again go into the same block, rather than into a tiny one.
-				if n++; n > size+size/2 {
+				n++
+				if n > size+size/2 {
 					return Pack{span{from, split}}, true
 				}
 			}

@@ -296,7 +296,8 @@ func (b *block) decode(body []byte) error {
 			c.values = append(c.values, list.Bytes("value"))
 		}
 		smallest, largest := readNumbers(&list, c.rows)
-		if c.varies = smallest != largest; list.Done() != nil || largest >= uint64(len(c.values)) {
+		c.varies = smallest != largest
+		if list.Done() != nil || largest >= uint64(len(c.values)) {
 			d.Fail("column")
 		}
 	}

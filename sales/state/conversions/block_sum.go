@@ -211,7 +211,8 @@ func (s *postingSum) stepOf(slot int64) int64 {
 // groupOf returns the group of a row of the current block.
 func (s *postingSum) groupOf(row int) *Group {
 	g := &s.group
-	if g.flags = decodeNumber(s.click.value(row)); s.slot != nil {
+	g.flags = decodeNumber(s.click.value(row))
+	if s.slot != nil {
 		g.Step = s.steps[s.slot.rows[row]]
 	}
 	if s.ByLink {
@@ -255,7 +256,8 @@ func (g *rowGroups) split(c *column) {
 		g.count = int(count)
 		return
 	}
-	if clear(g.sparse); g.sparse == nil {
+	clear(g.sparse)
+	if g.sparse == nil {
 		g.sparse = map[int]uint32{}
 	}
 	for row, old := range g.ofRow {
@@ -274,14 +276,16 @@ func (s *postingSum) addCarryover(key, body []byte) error {
 	var c Carryover
 	d, g := record.Decode(body), &s.group
 	g.read(&d)
-	if c.readAmounts(&d); d.Done() != nil {
+	c.readAmounts(&d)
+	if d.Done() != nil {
 		return fmt.Errorf("decode carryover %x: %w", key, d.Err())
 	}
 	if s.Step != nil {
 		g.Step = s.stepOf(int64(binary.BigEndian.Uint64(key[1:])) / slotLength.Microseconds())
 	}
 	for i, wanted := range s.Dimensions {
-		if g.Values[i] = nil; wanted == PartnerDimension {
+		g.Values[i] = nil
+		if wanted == PartnerDimension {
 			g.Values[i] = g.partner
 		}
 		for name, value := range g.eachDimension {

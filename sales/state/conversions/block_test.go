@@ -111,7 +111,8 @@ func expectedRows(q PostingQuery, entries []*Entry) map[string]string {
 		}
 		var values []string
 		for _, name := range q.Dimensions {
-			if values = append(values, e.Dimension(name)); name == PartnerDimension {
+			values = append(values, e.Dimension(name))
+			if name == PartnerDimension {
 				values[len(values)-1] = e.Partner
 			}
 		}
@@ -133,14 +134,16 @@ func expectedRows(q PostingQuery, entries []*Entry) map[string]string {
 				s, factor := sums[name], money.New(big.NewInt(sign), 0)
 				amount := v.Payout.Decimal().Mul(factor)
 				s.commission[v.CommissionCurrency] = s.commission[v.CommissionCurrency].Add(v.Commission.Decimal().Mul(factor))
-				if s.counts[v.Status] += sign; v.Status != Rejected {
+				s.counts[v.Status] += sign
+				if v.Status != Rejected {
 					s.revenue[v.Currency] = s.revenue[v.Currency].Add(amount)
 				}
 				if v.Status == Lead {
 					s.pending[v.Currency] = s.pending[v.Currency].Add(amount)
 				}
 			}
-			if add(v, 1); i > 0 {
+			add(v, 1)
+			if i > 0 {
 				add(versions[i-1], -1)
 			}
 		}

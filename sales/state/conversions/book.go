@@ -42,7 +42,8 @@ type Details struct {
 // Credit assigns a new conversion that has no click to a partner and a link. partner may be empty, and l
 // may be nil. The click ID must be a result of [CouponID].
 func (c *Conversion) Credit(partner string, l *link.Link) {
-	if c.attribution = (Attribution{Click: ClickKnown, Partner: partner}); l != nil {
+	c.attribution = (Attribution{Click: ClickKnown, Partner: partner})
+	if l != nil {
 		c.link, c.Domain, c.Slug, c.Tags = l.Number, l.Domain, l.Slug, l.Tags
 	}
 }
@@ -181,7 +182,8 @@ func (c Book) Apply(store *Conversions, tx *module.Tx, at module.Stamp) (module.
 // item refers to the conversion by another ID, resolve sets item.TxID to the conversion's own.
 func (l *ledgerTx) resolve(item *Conversion) (*storedVersion, error) {
 	stored, txID, err := l.lookUp(item.ClickID, item.TxID)
-	if item.TxID = txID; stored != nil || err != nil || !item.NewTxIDName {
+	item.TxID = txID
+	if stored != nil || err != nil || !item.NewTxIDName {
 		return stored, err
 	}
 	// The first release booked this sender's conversions without their order number.
@@ -276,7 +278,8 @@ func (l *ledgerTx) book(p *Pending, prev *storedVersion, recent []recentSale) (R
 		}
 		return Result{Outcome: outcome, Seq: prev.seq}, err
 	}
-	if v.Seq = 1; prev != nil {
+	v.Seq = 1
+	if prev != nil {
 		v.Seq = prev.seq + 1
 		if v.Refund != "" && v.Status != Rejected {
 			recent = prev.recent // A repeat of a sale in the total is still a duplicate.

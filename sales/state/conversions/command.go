@@ -238,7 +238,8 @@ type storedVersion struct {
 
 func (r *storedVersion) append(dst []byte) []byte {
 	dst = binary.AppendUvarint(record.AppendTime(dst, r.clicked), r.seq)
-	if dst = appendRecent(appendVersion(dst, &r.Version), r.recent); r.entry.isZero() {
+	dst = appendRecent(appendVersion(dst, &r.Version), r.recent)
+	if r.entry.isZero() {
 		return dst
 	}
 	if len(r.recent) == 0 {
@@ -250,7 +251,8 @@ func (r *storedVersion) append(dst []byte) []byte {
 func decodeStoredVersion(b []byte) (storedVersion, error) {
 	d := newDecoder(b)
 	r := storedVersion{clicked: d.Time("time of the click"), seq: d.Uvarint("version")}
-	if r.Version, r.recent = d.version(), d.recent(); len(d.Rest()) > 0 {
+	r.Version, r.recent = d.version(), d.recent()
+	if len(d.Rest()) > 0 {
 		copy(r.entry[:], d.Take(len(r.entry), "entry id"))
 	}
 	return r, d.Done()

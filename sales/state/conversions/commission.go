@@ -39,21 +39,25 @@ const (
 // appendCommission appends the fields of e that flagCommission marks.
 func (e *Entry) appendCommission(dst []byte) []byte {
 	c := e.Commission
-	if dst = record.AppendBool(record.AppendTime(dst, e.FirstOrder), c != nil); c == nil {
+	dst = record.AppendBool(record.AppendTime(dst, e.FirstOrder), c != nil)
+	if c == nil {
 		return dst
 	}
-	if dst = append(statements.AppendTerms(dst, &c.Terms), byte(c.Decision)); c.Decision == Undecided {
+	dst = append(statements.AppendTerms(dst, &c.Terms), byte(c.Decision))
+	if c.Decision == Undecided {
 		return dst
 	}
 	return record.AppendTime(record.AppendString(dst, c.Reviewer), c.Reviewed)
 }
 
 func (e *Entry) readCommission(d *record.Decoder) {
-	if e.FirstOrder = d.Time("time of the first order"); !d.Bool("commission") {
+	e.FirstOrder = d.Time("time of the first order")
+	if !d.Bool("commission") {
 		return
 	}
 	c := &Commission{Terms: statements.ReadTerms(d), Decision: readDecision(d)}
-	if e.Commission = c; c.Decision != Undecided {
+	e.Commission = c
+	if c.Decision != Undecided {
 		c.Reviewer, c.Reviewed = d.String("reviewer"), d.Time("time of the review")
 	}
 }
@@ -99,7 +103,8 @@ func (l *ledgerTx) setCommission(old, e *Entry) error {
 		if err != nil {
 			return err
 		}
-		if e.Commission = nil; terms != nil {
+		e.Commission = nil
+		if terms != nil {
 			e.Commission = &Commission{Terms: *terms}
 		}
 	}
@@ -112,7 +117,8 @@ func (l *ledgerTx) setCommission(old, e *Entry) error {
 	hadRevenue := false
 	for i := range e.Versions {
 		v := &e.Versions[i]
-		if v.Commission, v.CommissionCurrency = "", ""; !earns || v.state() != Sale {
+		v.Commission, v.CommissionCurrency = "", ""
+		if !earns || v.state() != Sale {
 			continue
 		}
 		// A sale that is reduced to nothing loses even a fixed amount.

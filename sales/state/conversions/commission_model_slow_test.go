@@ -21,7 +21,8 @@ func TestStatementsMatchAModel(t *testing.T) {
 			}
 			for i := 1; i <= 300; i++ {
 				g.now = g.now.Add(time.Second + time.Duration(g.IntN(30*60))*time.Minute)
-				if g.step(); i%10 == 0 {
+				g.step()
+				if i%10 == 0 {
 					g.check()
 				}
 			}

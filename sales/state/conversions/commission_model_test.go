@@ -80,7 +80,8 @@ func (m *commissionModel) firstOpen(partner string, month statements.Month) stat
 // update adds a line to s if its earnings have changed.
 func (m *commissionModel) update(s *modelSale, now time.Time) {
 	next := &modelLine{at: now}
-	if next.revenue, next.commission = s.earnings(); len(s.lines) == 0 {
+	next.revenue, next.commission = s.earnings()
+	if len(s.lines) == 0 {
 		next.at = s.sold
 	}
 	next.month = statements.MonthOf(next.at)
@@ -91,7 +92,8 @@ func (m *commissionModel) update(s *modelSale, now time.Time) {
 			unpaid = append(unpaid, l.month)
 		}
 	}
-	if next.month = m.firstOpen(s.partner, next.month); unpaid != nil {
+	next.month = m.firstOpen(s.partner, next.month)
+	if unpaid != nil {
 		next.month = slices.Max(unpaid)
 	}
 	if next.revenue != 0 || next.commission != 0 {
@@ -209,7 +211,8 @@ func (g *commissionGame) report(s *modelSale, status Status, revenue int64) {
 		c = refundOf(c, majorUnits(s.revenue-revenue, c.Currency), g.now)
 	}
 	g.book(g.t, c, c) // The repetition must have no effect.
-	if s.status, s.revenue = status, revenue; status == Sale && s.sold.IsZero() {
+	s.status, s.revenue = status, revenue
+	if status == Sale && s.sold.IsZero() {
 		s.sold, s.terms = g.now, g.model.terms[s.partner]
 	}
 	g.model.update(s, g.now)
@@ -221,7 +224,8 @@ func (g *commissionGame) step() {
 	event := g.IntN(20)
 	if event < 5 || len(g.model.sales) == 0 {
 		s := &modelSale{Conversion: ledgerSale(len(g.model.sales), 1), partner: partner, attributed: g.IntN(4) > 0, invalid: g.IntN(4) == 0}
-		if s.Clicked, s.Currency = g.now, []string{"USD", "USD", "JPY"}[g.IntN(3)]; s.attributed {
+		s.Clicked, s.Currency = g.now, []string{"USD", "USD", "JPY"}[g.IntN(3)]
+		if s.attributed {
 			s.attribution = Attribution{Click: ClickKnown, Invalid: s.invalid, Partner: partner}
 		}
 		g.model.sales = append(g.model.sales, s)

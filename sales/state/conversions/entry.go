@@ -218,7 +218,8 @@ func (e *Entry) Next(c *Conversion) (EntryVersion, Outcome) {
 	repeated := gross != current && gross.Payout.Compare(v.Payout) == 0 ||
 		len(gross.Corrections) > 0 && current.Status != Rejected && Uncorrected(gross.Payout, gross.Corrections).Compare(v.Payout) == 0
 	if repeated && gross.Currency == v.Currency {
-		if v.Payout = current.Payout; v.Status == current.Status {
+		v.Payout = current.Payout
+		if v.Status == current.Status {
 			return v, Duplicate
 		}
 		v.Refund = "0" // The version changes only the status, so beforeRefunds must skip it.

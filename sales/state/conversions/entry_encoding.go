@@ -162,7 +162,8 @@ func appendDimensions(dst []byte, dimensions []Dimension) []byte {
 	list := make([]byte, 0, 256)
 	for _, d := range dimensions {
 		code := dimensionCode(d.Name)
-		if list = append(list, code); code == 0 {
+		list = append(list, code)
+		if code == 0 {
 			list = record.AppendString(list, d.Name)
 		}
 		list = record.AppendString(list, d.Value)
@@ -243,10 +244,12 @@ func (v *packedVersion) read(d *record.Decoder) {
 	if b := d.Take(4, "currency"); b != nil {
 		v.scale, v.currency = b[0], [3]byte(b[1:])
 	}
-	if v.seq, v.commission = d.Uvarint("version"), (packedAmount{}); v.flags&flagEarns != 0 {
+	v.seq, v.commission = d.Uvarint("version"), (packedAmount{})
+	if v.flags&flagEarns != 0 {
 		v.commission.read(d)
 	}
-	if v.details = nil; v.flags&flagDetails != 0 {
+	v.details = nil
+	if v.flags&flagDetails != 0 {
 		v.details = d.Bytes("details")
 	}
 	if v.flags >= versionFlagsEnd || v.flags&3 == 0 || v.units >= 1e18 || v.scale >= 18 {
@@ -269,7 +272,8 @@ func (v *EntryVersion) append(dst []byte, id EntryID) []byte {
 		flagIf(v.Withdrawn, flagWithdrawn)|flagIf(hasDetails, flagDetails)|flagIf(v.Confirmed, flagConfirmed)|flagIf(v.Commission != "", flagEarns)|
 		flagIf(rejected, flagRejection))
 	dst = binary.AppendUvarint(dst, uint64(max(v.Time.UnixMicro()-id.micros(), 0)))
-	if dst = binary.AppendUvarint(appendAmount(dst, v.Payout, v.Currency), v.Seq); v.Commission != "" {
+	dst = binary.AppendUvarint(appendAmount(dst, v.Payout, v.Currency), v.Seq)
+	if v.Commission != "" {
 		dst = appendAmount(dst, v.Commission, v.CommissionCurrency)
 	}
 	if !hasDetails {
@@ -361,7 +365,8 @@ func (p *packedEntry) parse(key, body []byte) error {
 	p.id = EntryID(key)
 	p.read(&d)
 	p.versions, p.orderIDs = d.Bytes("versions"), d.Bytes("transaction")
-	if p.rest = d.Rest(); len(p.versions) == 0 || len(p.orderIDs) == 0 {
+	p.rest = d.Rest()
+	if len(p.versions) == 0 || len(p.orderIDs) == 0 {
 		d.Fail("versions")
 	}
 	return p.wrap(d.Err())
@@ -392,7 +397,8 @@ func (p *packedEntry) unpack() (*Entry, error) {
 	}
 	for list := record.Decode(p.versions); len(list.Rest()) > 0; {
 		var packed packedVersion
-		if packed.read(&list); list.Err() != nil {
+		packed.read(&list)
+		if list.Err() != nil {
 			return nil, p.wrap(list.Err())
 		}
 		v, err := packed.unpack(p.id)

@@ -97,7 +97,8 @@ func ReadHistory(d *record.Decoder) (h History) {
 		v := LoggedVersion{Pending: ReadPending(d)}
 		var attribution head
 		attribution.read(d)
-		if v.Tags, v.Attribution = decodeStrings(attribution.tags), attribution.attribution(d); v.Validate() != nil {
+		v.Tags, v.Attribution = decodeStrings(attribution.tags), attribution.attribution(d)
+		if v.Validate() != nil {
 			d.Fail("conversion")
 		}
 		h.Versions = append(h.Versions, v)

@@ -26,7 +26,8 @@ func TestErasedCarryoversKeepTheirMoney(t *testing.T) {
 	})
 	var got [][]Dimension
 	if err := s.ScanCarryovers(func(c *Carryover) {
-		if got = append(got, c.Dimensions); !c.Time.Equal(epoch) {
+		got = append(got, c.Dimensions)
+		if !c.Time.Equal(epoch) {
 			t.Errorf("a carryover has the time %v, want %v", c.Time, epoch)
 		}
 	}); err != nil {

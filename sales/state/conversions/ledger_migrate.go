@@ -43,7 +43,8 @@ func (Start) Apply(store *Conversions, tx *module.Tx, at module.Stamp) (module.R
 	if err != nil || t.ledger.meta.state != LedgerOff {
 		return module.Result{Index: at.Index}, err
 	}
-	if t.ledger.meta.state = LedgerMigrating; t.next == 1 {
+	t.ledger.meta.state = LedgerMigrating
+	if t.next == 1 {
 		t.ledger.meta.state = LedgerComplete
 	}
 	// The versions in the outboxes may reach a click log only after its node has read it.
@@ -170,7 +171,8 @@ func (l *ledgerTx) merge(v *LoggedVersion) error {
 	e.setVersion(EntryVersion{Version: Version{Status: v.Status, Payout: v.Payout, Currency: v.Currency}, Seq: v.Seq, Time: v.Reported})
 	if e.Click < v.Click {
 		partner := e.Partner
-		if e.Attribution = v.Attribution; partner != "" {
+		e.Attribution = v.Attribution
+		if partner != "" {
 			e.Partner = partner
 		}
 	}

@@ -55,7 +55,8 @@ func (k *postingKind) decode(b []byte) error {
 	d := record.Decode(b)
 	k.status, k.subtract, k.measure = Status(d.Uvarint("status")), d.Bool("sign"), measure(d.Uvarint("measure"))
 	k.scale = uint8(d.Uvarint("scale"))
-	if copy(k.currency[:], d.Take(len(k.currency), "currency")); !k.status.valid() || k.measure >= measureEnd {
+	copy(k.currency[:], d.Take(len(k.currency), "currency"))
+	if !k.status.valid() || k.measure >= measureEnd {
 		d.Fail("kind of posting")
 	}
 	return d.Done()
@@ -65,7 +66,8 @@ func (k *postingKind) decode(b []byte) error {
 func (e *packedEntry) appendPostings(dst []posting) ([]posting, error) {
 	var previous, v packedVersion
 	for d := record.Decode(e.versions); len(d.Rest()) > 0; previous = v {
-		if v.read(&d); d.Err() != nil {
+		v.read(&d)
+		if d.Err() != nil {
 			return nil, e.wrap(d.Err())
 		}
 		// A withdrawal also removes the versions before it from their periods.
@@ -100,7 +102,8 @@ func (v *packedVersion) appendPostings(dst []posting, at int64, subtract bool, m
 func skipWithdrawn(d *record.Decoder) (found bool) {
 	var v packedVersion
 	for ahead := *d; len(ahead.Rest()) > 0; {
-		if v.read(&ahead); ahead.Err() != nil {
+		v.read(&ahead)
+		if ahead.Err() != nil {
 			break // The caller gets the error when it reads that version.
 		}
 		if v.flags&flagWithdrawn != 0 {

@@ -44,7 +44,8 @@ func (s *Conversions) sumEntries(ctx context.Context, f Filter, totals *Totals) 
 	return s.search(ctx, newSearch(f), func(p *packedEntry) (bool, error) {
 		var current packedVersion
 		for d := record.Decode(p.versions); len(d.Rest()) > 0; {
-			if current.read(&d); d.Err() != nil {
+			current.read(&d)
+			if d.Err() != nil {
 				return false, p.wrap(d.Err())
 			}
 		}

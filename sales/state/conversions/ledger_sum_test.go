@@ -28,7 +28,8 @@ func (s *testConversions) wantSumOfList(t *testing.T, f Filter) {
 	revenue, pending, commission := map[string]money.Decimal{}, map[string]money.Decimal{}, map[string]money.Decimal{}
 	for i := range entries {
 		v := entries[i].Current()
-		if counts[v.Status]++; v.Status != Rejected {
+		counts[v.Status]++
+		if v.Status != Rejected {
 			revenue[v.Currency] = revenue[v.Currency].Add(v.Payout.Decimal())
 		}
 		if v.Status == Lead {

@@ -167,7 +167,8 @@ func TestEntryKeepsVersionsAndAttribution(t *testing.T) {
 	if diff := cmp.Diff(wantRows, s.rows(t, q)); diff != "" {
 		t.Errorf("both versions should be attributed (-want +got):\n%s", diff)
 	}
-	if fix.Source, fix.Payout = SourcePostback, "1"; s.book(t, fix)[0].Outcome != Expired {
+	fix.Source, fix.Payout = SourcePostback, "1"
+	if s.book(t, fix)[0].Outcome != Expired {
 		t.Error("a postback after the conversion window was accepted")
 	}
 }
@@ -239,7 +240,8 @@ func TestLedgerEqualsAModel(t *testing.T) {
 		var counts [Rejected + 1]int64
 		revenue, pending := map[string]money.Decimal{}, map[string]money.Decimal{}
 		add := func(c *Conversion, sign int64, amount money.Decimal) {
-			if counts[c.Status] += sign; c.Status != Rejected {
+			counts[c.Status] += sign
+			if c.Status != Rejected {
 				revenue[c.Currency] = revenue[c.Currency].Add(amount)
 			}
 			if c.Status == Lead {
@@ -251,7 +253,8 @@ func TestLedgerEqualsAModel(t *testing.T) {
 				if h[i].Reported.Before(since) || !h[i].Reported.Before(until) {
 					continue
 				}
-				if add(&h[i], 1, h[i].Payout.Decimal()); i > 0 {
+				add(&h[i], 1, h[i].Payout.Decimal())
+				if i > 0 {
 					add(&h[i-1], -1, h[i-1].Payout.Decimal().Neg())
 				}
 			}
@@ -298,10 +301,12 @@ func TestPartialRefunds(t *testing.T) {
 			s := newLedger(t)
 			for report := range strings.SplitSeq(tt.reports, ", ") {
 				c, words := ledgerSale(1, 1), append(strings.Fields(report), "")
-				if c.Status, _ = ParseStatus(words[0]); words[0] == "refund" {
+				c.Status, _ = ParseStatus(words[0])
+				if words[0] == "refund" {
 					c.Status, c.Refund, c.DefaultCurrency = Rejected, true, len(words[2]) != 3
 				}
-				if c.Payout = money.Amount(words[1]); len(words[2]) == 3 {
+				c.Payout = money.Amount(words[1])
+				if len(words[2]) == 3 {
 					c.Currency = words[2]
 				} else {
 					c.RefundID = words[2]

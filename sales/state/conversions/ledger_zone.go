@@ -55,7 +55,8 @@ func (z *zone) size() (n int64) {
 }
 
 func (z *zone) count(e *Entry, n int64) {
-	if z.states[e.Current().state()] += n; e.Partner == "" {
+	z.states[e.Current().state()] += n
+	if e.Partner == "" {
 		z.unassigned += n
 	}
 }
@@ -68,7 +69,8 @@ func (z *zone) add(old, e *Entry) {
 	if e.ID.compare(z.last) > 0 {
 		z.last = e.ID
 	}
-	if z.count(e, 1); old != nil {
+	z.count(e, 1)
+	if old != nil {
 		z.count(old, -1)
 	} else if e.TxID != "" {
 		z.orders = append(z.orders, hashText(e.TxID))
@@ -164,13 +166,15 @@ func (l *ledgerTx) zoneFor(id EntryID) (z *zone, key EntryID, err error) {
 		return z, l.recentZone, nil
 	}
 	k, v := l.index.Cursor().Seek(idKey(keyZone, id)) // No other kind of key sorts after the zones.
-	if key = lastZone; k != nil {
+	key = lastZone
+	if k != nil {
 		key = EntryID(k[1:])
 	}
 	if l.recentZone, z = key, l.zones[key]; z != nil {
 		return z, key, nil
 	}
-	if z = new(zone); k != nil {
+	z = new(zone)
+	if k != nil {
 		err = z.unseal(k, v)
 	}
 	l.zones[key] = z
@@ -188,7 +192,8 @@ func (l *ledgerTx) updateZone(old, e *Entry) error {
 			return err
 		}
 	}
-	if z.add(old, e); z.size() < maxZoneSize {
+	z.add(old, e)
+	if z.size() < maxZoneSize {
 		return nil
 	}
 	return l.splitZone(z, key)

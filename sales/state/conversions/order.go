@@ -167,7 +167,8 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 	edited := e.addAliases([]string{r.Order.Number}) || r.Assigned || e.Order != r.Order || !e.FirstOrder.Equal(r.FirstOrder) || doubts != e.Doubts
 	e.Order, e.FirstOrder, e.Doubts = r.Order, r.FirstOrder, doubts
 	v := r.entryVersion()
-	if v.Rejection = r.Rejection; prev != nil {
+	v.Rejection = r.Rejection
+	if prev != nil {
 		current := e.Current()
 		if r.Repeated || !current.Withdrawn && (current.Equal(&v.Version) || current.rejectedByHand()) {
 			// A refunded order may be canceled afterwards, which is no new version.
@@ -238,7 +239,8 @@ func (t *OrderTx) edit(c *Conversion) (prev *storedVersion, old, e *Entry, err e
 // attribute sets the attribution of the new entry e. A renewal copies it from the earliest order of
 // its click, because the click's data may have expired, and its link may have passed to another partner.
 func (t *OrderTx) attribute(e *Entry, r *OrderReport) error {
-	if e.Attribution = r.Attribution; IsCouponID(e.ClickID) {
+	e.Attribution = r.Attribution
+	if IsCouponID(e.ClickID) {
 		e.Attribution = Attribution{Click: ClickKnown} // There is nothing to look up.
 		return nil
 	}
@@ -248,7 +250,8 @@ func (t *OrderTx) attribute(e *Entry, r *OrderReport) error {
 	earlier, err := t.c.ledger.entriesOfClick(e.ClickID)
 	if i := slices.IndexFunc(earlier, func(o Entry) bool { return !o.Assigned && (o.Click != ClickUnknown || o.Partner != "") }); i >= 0 {
 		e.Attribution, e.Erased = earlier[i].Attribution, earlier[i].Erased
-		if e.Doubts &= clickDoubts; earlier[i].Commission != nil && earlier[i].Commission.Decision == Approved {
+		e.Doubts &= clickDoubts
+		if earlier[i].Commission != nil && earlier[i].Commission.Decision == Approved {
 			e.Doubts = 0
 		}
 	}
@@ -257,7 +260,8 @@ func (t *OrderTx) attribute(e *Entry, r *OrderReport) error {
 
 // addVersion stores v as the next version of e, and publishes it.
 func (t *OrderTx) addVersion(c *Conversion, v EntryVersion, prev *storedVersion, old, e *Entry) error {
-	if v.Seq, v.Source = 1, SourceStore; prev != nil {
+	v.Seq, v.Source = 1, SourceStore
+	if prev != nil {
 		v.Seq = prev.seq + 1
 	}
 	return t.publishVersion(&Pending{Conversion: *c}, v, prev, old, e)

@@ -74,7 +74,8 @@ func (q *queue) enqueue(store *Conversions, w *request) error {
 		q.running = true
 	}
 	q.requests = append(q.requests, w)
-	if q.awaited--; q.gathered != nil && (q.awaited <= 0 || len(q.requests) >= maxReports) {
+	q.awaited--
+	if q.gathered != nil && (q.awaited <= 0 || len(q.requests) >= maxReports) {
 		close(q.gathered)
 		q.gathered = nil
 	}
@@ -86,7 +87,8 @@ func (q *queue) expect(n int) <-chan struct{} {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	gathered := make(chan struct{})
-	if q.gathered, q.awaited = gathered, n; len(q.requests) >= maxReports {
+	q.gathered, q.awaited = gathered, n
+	if len(q.requests) >= maxReports {
 		close(gathered)
 		q.gathered = nil
 	}
@@ -155,7 +157,8 @@ func completeAll(batch []*request, reply []byte, err error) {
 		results, err = decodeResults(reply, len(batch))
 	}
 	for i, w := range batch {
-		if w.err = err; err == nil {
+		w.err = err
+		if err == nil {
 			w.result = results[i]
 		}
 		close(w.done)

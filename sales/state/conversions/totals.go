@@ -39,7 +39,8 @@ func (t *Totals) add(k *postingKind, p tally) {
 	if k.measure == measureCarried {
 		return
 	}
-	if t.counts[k.status] += p.count; k.status != Rejected {
+	t.counts[k.status] += p.count
+	if k.status != Rejected {
 		t.revenue.add(k, p)
 	}
 }

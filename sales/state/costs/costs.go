@@ -263,13 +263,15 @@ func (c *Cost) clicksKey() []byte {
 // appendRecord appends the record's body to dst. A cost without a source has the format of earlier
 // releases, unless it has been erased.
 func (c *Cost) appendRecord(dst []byte) []byte {
-	if dst = c.append(dst); c.Source.Name == "" && c.Erased == 0 {
+	dst = c.append(dst)
+	if c.Source.Name == "" && c.Erased == 0 {
 		return dst
 	}
 	s := &c.Source
 	dst = record.AppendString(record.AppendBool(record.AppendString(dst, s.Name), s.Named), s.Filter)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(s.Layout)), uint64(s.Mapping))
-	if dst = binary.AppendUvarint(record.AppendBool(dst, c.Credit), c.Change); c.Erased == 0 {
+	dst = binary.AppendUvarint(record.AppendBool(dst, c.Credit), c.Change)
+	if c.Erased == 0 {
 		return dst
 	}
 	return binary.AppendUvarint(dst, c.Erased)

@@ -60,7 +60,8 @@ func TestCostsAreBookedOnce(t *testing.T) {
 			c := costOf(today.AddDate(0, 0, -r.IntN(5)), []string{"a", "A", "b", "ü"}[r.IntN(4)], []money.Amount{"0", "0.00", "1.50", "2"}[r.IntN(4)])
 			list = append(list, c)
 			key := c.Date.Format(time.DateOnly) + " " + strings.ToLower(c.Conditions[0].Value)
-			if want[key] = c.Amount; c.Amount[0] == '0' {
+			want[key] = c.Amount
+			if c.Amount[0] == '0' {
 				delete(want, key)
 			}
 		}

@@ -89,7 +89,8 @@ func DecodeReplace(d *record.Decoder) (Replace, error) {
 		c.costs = append(c.costs, readDated(d))
 	}
 	if len(d.Rest()) > 0 {
-		if c.table = earningTable; !d.Bool("earnings") {
+		c.table = earningTable
+		if !d.Bool("earnings") {
 			d.Fail("earnings")
 		}
 	}
@@ -179,7 +180,8 @@ func fits(b *bbolt.Bucket, count uint64, list []Cost) bool {
 		case stored && !list[i].exists():
 			count--
 		case !stored && list[i].exists():
-			if count++; count > MaxCosts {
+			count++
+			if count > MaxCosts {
 				return false
 			}
 		}

@@ -348,7 +348,8 @@ func (c *deliveryTx) recordOutcome(it *Outcome, at module.Stamp) error {
 		return err
 	}
 	prefix := partnerPrefix(keyRefused, it.Partner)
-	if n.Kept++; n.Kept > MaxRefused {
+	n.Kept++
+	if n.Kept > MaxRefused {
 		n.Kept--
 		oldest, _ := c.bucket.Cursor().Seek(prefix)
 		if err := c.bucket.Delete(bytes.Clone(oldest)); err != nil {

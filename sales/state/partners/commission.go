@@ -87,14 +87,16 @@ func (p *Partner) validateCommission() error {
 			codes = append(codes, code)
 		}
 	}
-	if p.Coupons = codes; p.Commission == nil {
+	p.Coupons = codes
+	if p.Commission == nil {
 		return nil
 	}
 	terms := *p.Commission // It may be shared with a stored partner.
 	if field, err := terms.Normalize(); err != nil {
 		return fieldError(strings.TrimSuffix("commission."+field, "."), "%v", err)
 	}
-	if p.Commission = &terms; p.Share.Compare("100") != 0 {
+	p.Commission = &terms
+	if p.Share.Compare("100") != 0 {
 		return fieldError("payout_share", "is %q, but there is also a commission, which replaces it; leave out one of them", p.Share)
 	}
 	return nil

@@ -119,10 +119,12 @@ func erasePostbacks(store *Partners, tx *module.Tx, clickIDs []string, responses
 		if !clicks[r.ClickID] {
 			continue
 		}
-		if r.Origin = nil; responses {
+		r.Origin = nil
+		if responses {
 			r.Response = WithoutBody(r.Response)
 		}
-		if changed[string(k)] = r.Postback.append(nil); k[0] == keyRefused {
+		changed[string(k)] = r.Postback.append(nil)
+		if k[0] == keyRefused {
 			changed[string(k)] = r.append(nil)
 		}
 		partner, _, _ := bytes.Cut(k[1:], []byte{0})

@@ -87,7 +87,8 @@ func (s *testPartners) checkQueues(what string, unrouted, deferred, waiting, ref
 	for i, set := range []bool{false, true} {
 		list, err := s.UnroutedConversions(set, 0, 10_000)
 		for _, v := range list {
-			if got[i] = append(got[i], v.Number); v.Deferred != set || v.TxID != fmt.Sprint(v.Number) {
+			got[i] = append(got[i], v.Number)
+			if v.Deferred != set || v.TxID != fmt.Sprint(v.Number) {
 				s.t.Errorf("%s: %+v", what, v)
 			}
 		}

@@ -47,7 +47,8 @@ func numberOf(key []byte) uint64 {
 func decodeUnrouted(key, body []byte) (Unrouted, error) {
 	d := record.Decode(body)
 	v := Unrouted{Pending: conversions.ReadPending(&d), Deferred: key[0] == keyDeferred}
-	if v.Number = numberOf(key); d.Err() == nil && len(d.Rest()) > 0 {
+	v.Number = numberOf(key)
+	if d.Err() == nil && len(d.Rest()) > 0 {
 		v.Former = d.Name("former partner")
 	}
 	return v, d.Done()

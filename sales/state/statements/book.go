@@ -50,7 +50,8 @@ func Book(tx *module.Tx, s *Sale) (err error) {
 	}
 	next := Line{Order: s.Order, Kind: s.Reason, Time: s.Changed, Due: s.Due, hold: unpaidHold, sale: s.Number, number: uint32(len(lines))}
 	if len(lines) == 0 {
-		if next.Kind, next.Time = KindSale, s.Sold; s.Renewal {
+		next.Kind, next.Time = KindSale, s.Sold
+		if s.Renewal {
 			next.Kind = KindRenewal
 		}
 	}

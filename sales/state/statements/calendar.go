@@ -123,7 +123,8 @@ func (c SetCalendar) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (modul
 	if err != nil {
 		return module.Result{}, err
 	}
-	if old.starts = bytes.Clone(old.starts); old.zone != c.calendar.zone {
+	old.starts = bytes.Clone(old.starts)
+	if old.zone != c.calendar.zone {
 		for _, partner := range slices.Sorted(maps.Keys(v.partners())) {
 			if err := v.changeMonths(tx, partner, old, c.calendar); err != nil {
 				return module.Result{}, err

@@ -182,7 +182,8 @@ func (v view) scan(prefix, from []byte, fn func(key, body []byte, p *packedLine)
 			return err
 		}
 		d := record.Decode(body)
-		if p.read(&d); d.Err() != nil {
+		p.read(&d)
+		if d.Err() != nil {
 			return fmt.Errorf("decode line %q of a statement: %w", k, d.Err())
 		}
 		if more, err := fn(k, body, &p); !more || err != nil {

@@ -111,7 +111,8 @@ func DecodePay(d *record.Decoder) (Pay, error) {
 		for range d.Count("number of currencies") {
 			currency := d.String("currency")
 			amount, ok := money.ParseDecimal(d.String("amount"))
-			if amounts[currency] = amount; !ok {
+			amounts[currency] = amount
+			if !ok {
 				d.Fail("amount")
 			}
 		}
@@ -280,7 +281,8 @@ func (s *Statements) PayStatements(ctx context.Context, c Pay) (index uint64, er
 	}
 	for i, part := range parts {
 		r, err := s.log.Propose(ctx, part)
-		if index = max(index, r.Index); err == nil {
+		index = max(index, r.Index)
+		if err == nil {
 			continue
 		}
 		if i > 0 {

@@ -30,7 +30,8 @@ func ReadTerms(d *record.Decoder) commission.Terms {
 	if months := d.Varint("months of renewals"); months >= 0 {
 		t.RenewalMonths = new(int(months))
 	}
-	if t.RoundDown = d.Bool("rounding"); t.Percent == "" && len(t.Currency) != 3 {
+	t.RoundDown = d.Bool("rounding")
+	if t.Percent == "" && len(t.Currency) != 3 {
 		d.Fail("terms of a commission")
 	}
 	return t

@@ -74,7 +74,8 @@ func (v view) totals(partner string, m Month, now time.Time) (t Totals, err erro
 	})
 	t.Revenue, t.InReview, t.Payable = revenue.sum(), commission[HoldReview].sum(), commission[NotHeld].sum()
 	t.Held = commission[HoldPeriod].sum().Add(commission[HoldClick].sum()).Add(t.InReview)
-	if t.Commission = t.Commission.Add(t.Held).Add(t.Payable); paid {
+	t.Commission = t.Commission.Add(t.Held).Add(t.Payable)
+	if paid {
 		t.Paid, t.Payable = t.Payable, nil
 	}
 	return t, err

@@ -107,7 +107,8 @@ func (a *account) collect(s *Snapshot, first bool) {
 
 // giveBack books money that went back without goods. It reduces the goods in proportion.
 func (a *account) giveBack(amount money.Decimal) {
-	if a.reduced = true; amount.LessThan(a.kept.money) {
+	a.reduced = true
+	if amount.LessThan(a.kept.money) {
 		a.kept = a.kept.minus(a.kept.share(amount))
 	} else {
 		a.kept = portion{}

@@ -65,7 +65,8 @@ func HashCoupons(codes ...string) (hashes string) {
 }
 
 func (v *Details) append(dst []byte) []byte {
-	if dst = append(dst, byte(v.Stage)); v.Stage == 0 {
+	dst = append(dst, byte(v.Stage))
+	if v.Stage == 0 {
 		return dst
 	}
 	dst = appendTexts(dst, v.TotalCurrency, string(v.Rate), string(v.Due), string(v.Refunded), string(v.Unexplained), string(v.Returned), v.Coupons)

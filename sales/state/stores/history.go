@@ -99,7 +99,8 @@ func (o *order) timeline() []Snapshot {
 	var list []Snapshot
 	repeatsLatest := false
 	for _, s := range o.details.states {
-		if list = append(list, s.Snapshot); s.last != s.Rank {
+		list = append(list, s.Snapshot)
+		if s.last != s.Rank {
 			s.Rank = s.last
 			list = append(list, s.Snapshot)
 		}

@@ -54,7 +54,8 @@ func (m *merger) apply(u *Update) (result Result, err error) {
 			return Result{Outcome: UnknownStore}, err
 		}
 	}
-	if m.update, m.affected = u, m.affected[:0]; u.Part {
+	m.update, m.affected = u, m.affected[:0]
+	if u.Part {
 		return m.dropPart(u.Order)
 	}
 	if err := m.mergeOrder(); err != nil {
@@ -140,7 +141,8 @@ func (m *merger) mergePayment() error {
 	if _, err := m.get(key, &p); err != nil {
 		return err
 	}
-	if p.merge(&u.Payment); u.Order != "" {
+	p.merge(&u.Payment)
+	if u.Order != "" {
 		p.orders = addLinked(p.orders, u.Order)
 	}
 	m.affect(p.orders...)
@@ -256,7 +258,8 @@ func (m *merger) book(o *order, r *Result, reason conversions.Reason) error {
 		r.Outcome = Uncredited
 		return nil
 	}
-	if report.Repeated = o.booked.Equal(&r.Version); reason != 0 {
+	report.Repeated = o.booked.Equal(&r.Version)
+	if reason != 0 {
 		report.Rejection = conversions.Rejection{Reason: reason, Revenue: cmp.Or(o.snapshot.Revenue, "0")}
 	}
 	e, changed, err := m.ledger.Book(&report)
@@ -314,7 +317,8 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 		click, report.Assigned, report.CouponPartner = placeholder(), true, m.assign.Partner
 	}
 	report.Conversion = click.conversion(txID, r.Version)
-	if report.Reported = u.Received; report.Assigned && decided == nil {
+	report.Reported = u.Received
+	if report.Assigned && decided == nil {
 		report.Credit(m.assign.Partner, m.assign.Link)
 	}
 	if click.ID == u.Credit.Click.ID {

@@ -54,7 +54,8 @@ func (p *Payment) merge(q *Payment) {
 	if q.Refunded.Compare(p.Refunded) > 0 {
 		p.Charged, p.Refunded, p.Currency = q.Charged, q.Refunded, q.Currency
 	}
-	if p.Lost, p.Captured = p.Lost || q.Lost, p.Captured || q.Captured; p.Charged == "" && q.Captured {
+	p.Lost, p.Captured = p.Lost || q.Lost, p.Captured || q.Captured
+	if p.Charged == "" && q.Captured {
 		p.Charged, p.Currency = q.Charged, q.Currency
 	}
 	if cmp.Or(cmp.Compare(q.LatestAt, p.LatestAt), q.Latest.Compare(p.Latest)) > 0 {
@@ -136,12 +137,14 @@ func (p *Payment) readDetails(d *record.Decoder) {
 func (p *Payment) checkDetails() error {
 	amounts := []money.Amount{p.Latest}
 	for _, v := range p.Disputes {
-		if amounts = append(amounts, v.Amount); conversions.CheckTxID(v.ID) != nil || len(v.Currency) > 3 {
+		amounts = append(amounts, v.Amount)
+		if conversions.CheckTxID(v.ID) != nil || len(v.Currency) > 3 {
 			return errors.New("the dispute is malformed")
 		}
 	}
 	for _, v := range p.Failed {
-		if amounts = append(amounts, v.Amount); conversions.CheckTxID(v.ID) != nil {
+		amounts = append(amounts, v.Amount)
+		if conversions.CheckTxID(v.ID) != nil {
 			return errors.New("the refund is malformed")
 		}
 	}

@@ -75,12 +75,14 @@ func (t *recordTx) neededUntil(key []byte) (until time.Time, err error) {
 	switch key[0] {
 	case keyOrder:
 		var o order
-		if _, err = t.get(key, &o); !o.credit().IsZero() || o.clickID != "" || o.snapshot.Stage != 0 {
+		_, err = t.get(key, &o)
+		if !o.credit().IsZero() || o.clickID != "" || o.snapshot.Stage != 0 {
 			until = o.placed.Add(MaxOrderAge)
 		}
 	case keySubscription:
 		var s subscription
-		if _, err = t.get(key, &s); s.credit.IsZero() {
+		_, err = t.get(key, &s)
+		if s.credit.IsZero() {
 			return s.lastOrder.Add(uncreditedRetention), err
 		}
 		until = s.lastOrder.Add(creditedRetention)

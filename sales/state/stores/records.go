@@ -116,14 +116,16 @@ type payment struct {
 }
 
 func (p *payment) append(dst []byte) []byte {
-	if dst = appendList(p.Payment.append(dst), p.orders); p.hasDetails() {
+	dst = appendList(p.Payment.append(dst), p.orders)
+	if p.hasDetails() {
 		return p.appendDetails(dst)
 	}
 	return dst
 }
 
 func (p *payment) read(d *record.Decoder) {
-	if *p = (payment{readPayment(d, ""), readList(d, "orders")}); len(d.Rest()) > 0 {
+	*p = (payment{readPayment(d, ""), readList(d, "orders")})
+	if len(d.Rest()) > 0 {
 		p.readDetails(d)
 	}
 }

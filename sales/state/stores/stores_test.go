@@ -83,7 +83,8 @@ func (f *fixture) book(updates ...Update) (outcomes []Outcome) {
 	f.t.Helper()
 	updates = slices.Clone(updates)
 	for i := range updates {
-		if updates[i].Received = f.now; updates[i].Store == "" {
+		updates[i].Received = f.now
+		if updates[i].Store == "" {
 			updates[i].Store = "shop"
 		}
 	}
@@ -360,7 +361,8 @@ func TestRecordsExpireAndOldOrdersAreNotBooked(t *testing.T) {
 		day  time.Duration
 		keys string
 	}{{29, "coooppss"}, {31, "coopss"}, {101, "coops"}, {399, "cops"}, {401, "cs"}} {
-		if f.now = start.Add(step.day * day); f.registry.PruneOrders(t.Context()) != nil || f.keys() != step.keys {
+		f.now = start.Add(step.day * day)
+		if f.registry.PruneOrders(t.Context()) != nil || f.keys() != step.keys {
 			t.Errorf("on day %d, the records are %q, want %q", step.day, f.keys(), step.keys)
 		}
 	}
@@ -373,7 +375,8 @@ func TestRecordsExpireAndOldOrdersAreNotBooked(t *testing.T) {
 	if e, err := f.ledger.ConversionEntry("c1", "c"); err != nil || e.Dimension("sub1") != "reel" || e.Slug != "link" || e.Current().Source != conversions.SourceStore {
 		t.Errorf("the renewal is %+v, %v", e, err)
 	}
-	if f.now = start.Add((730 + 801) * day); f.registry.PruneOrders(t.Context()) != nil || f.keys() != "" {
+	f.now = start.Add((730 + 801) * day)
+	if f.registry.PruneOrders(t.Context()) != nil || f.keys() != "" {
 		t.Errorf("the records %q never expire", f.keys())
 	}
 }

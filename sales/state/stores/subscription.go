@@ -131,7 +131,8 @@ func (m *merger) mergeSubscription(id string, role Role, o *order) error {
 		var o order
 		found, err := m.get(m.key(keyOrder, orderID), &o)
 		if found && err == nil {
-			if m.passTo(&s, &o); retracted {
+			m.passTo(&s, &o)
+			if retracted {
 				o.inherited, o.firstOrder = Credit{}, time.Time{}
 			}
 			m.affect(orderID)
@@ -146,7 +147,8 @@ func (m *merger) mergeSubscription(id string, role Role, o *order) error {
 
 // addDetails fills in what a record from before [module.LevelCredit] shows about the payments of s.
 func (m *merger) addDetails(s *subscription) error {
-	if s.detailed, s.firstPaid = true, s.firstRenewal; len(s.members) == 0 || !s.firstRenewal.IsZero() {
+	s.detailed, s.firstPaid = true, s.firstRenewal
+	if len(s.members) == 0 || !s.firstRenewal.IsZero() {
 		return nil
 	}
 	var first order
@@ -226,7 +228,8 @@ func (s *subscription) notePayment(role Role, o *order) {
 
 // passTo is like [subscription.passTo], with the rules of the current level.
 func (m *merger) passTo(s *subscription, o *order) {
-	if s.passTo(o); !m.detailed {
+	s.passTo(o)
+	if !m.detailed {
 		return
 	}
 	if o.details == nil {

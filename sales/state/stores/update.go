@@ -212,7 +212,8 @@ func readUpdate(d *record.Decoder) Update {
 
 // append appends s. Its first byte has the status in the low four bits, and the reason in the others.
 func (s *Snapshot) append(dst []byte) []byte {
-	if dst = append(dst, byte(s.Status)|byte(s.Reason)<<4); s.Status == 0 {
+	dst = append(dst, byte(s.Status)|byte(s.Reason)<<4)
+	if s.Status == 0 {
 		return dst
 	}
 	return appendTexts(binary.AppendVarint(dst, s.Rank), string(s.Revenue), string(s.Total), s.Currency, s.Number)
@@ -231,7 +232,8 @@ func readSnapshot(d *record.Decoder) (s Snapshot) {
 }
 
 func (c *Credit) append(dst []byte) []byte {
-	if dst = appendTexts(dst, c.Coupon, c.Partner, c.Click.ID); c.Click.ID == "" {
+	dst = appendTexts(dst, c.Coupon, c.Partner, c.Click.ID)
+	if c.Click.ID == "" {
 		return dst
 	}
 	dst = appendTexts(record.AppendTime(dst, c.Click.Time), c.Click.Domain, c.Click.Slug)

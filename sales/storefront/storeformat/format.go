@@ -143,7 +143,8 @@ func label(s string) string {
 
 // setPlaced sets the time of the order. If t is missing or in the future, it uses the time of receipt.
 func (e *Event) setPlaced(t time.Time) {
-	if e.Placed = t; t.Unix() <= 0 || t.After(e.Received) {
+	e.Placed = t
+	if t.Unix() <= 0 || t.After(e.Received) {
 		e.Placed = e.Received
 	}
 }

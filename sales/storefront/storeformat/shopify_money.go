@@ -48,7 +48,8 @@ func (o *shopifyOrder) snapshot(a *amountReader) stores.Snapshot {
 	total := goods
 	if price := o.TotalSet.inBuyer(o.Total); price != "" {
 		inBuyer, inShop := a.optional("total_price", price), a.optional("total_price", o.TotalSet.inShop(o.Total))
-		if total = inBuyer.Sub(refunds.removed); inShop.IsPositive() && inBuyer.IsPositive() && !inShop.Equal(inBuyer) {
+		total = inBuyer.Sub(refunds.removed)
+		if inShop.IsPositive() && inBuyer.IsPositive() && !inShop.Equal(inBuyer) {
 			due = due.Mul(inBuyer).DivRound(inShop, rateDecimals)
 			s.Rate = a.amount(inBuyer.DivRound(inShop, rateDecimals))
 		}
@@ -74,7 +75,8 @@ const rateDecimals = 8
 
 // dropRefunds resets the amounts of o to those before any returns and refunds, as far as o has them.
 func (o *shopifyOrder) dropRefunds() {
-	if o.Refunds = nil; o.SubtotalSet.inShop(o.Subtotal) != "" {
+	o.Refunds = nil
+	if o.SubtotalSet.inShop(o.Subtotal) != "" {
 		o.CurrentSubtotal, o.CurrentSubtotalSet, o.CurrentTax, o.CurrentTaxSet = o.Subtotal, o.SubtotalSet, o.Tax, o.TaxSet
 	}
 	for i := range o.Items {
@@ -132,7 +134,8 @@ func (o *shopifyOrder) sumRefunds(a *amountReader) (s shopifyRefunds) {
 func (r *shopifyRefund) itemized(a *amountReader, taxesIncluded bool) money.Decimal {
 	sum := a.optional("refunds.total_duties_set", r.DutiesSet.inBuyer("")).Abs()
 	for _, item := range r.Items {
-		if sum = sum.Add(a.optional("refunds.refund_line_items.subtotal", item.SubtotalSet.inBuyer(item.Subtotal)).Abs()); !taxesIncluded {
+		sum = sum.Add(a.optional("refunds.refund_line_items.subtotal", item.SubtotalSet.inBuyer(item.Subtotal)).Abs())
+		if !taxesIncluded {
 			sum = sum.Add(a.optional("refunds.refund_line_items.total_tax", item.TaxSet.inBuyer(item.Tax)).Abs())
 		}
 	}

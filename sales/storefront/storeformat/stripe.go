@@ -236,7 +236,8 @@ func parseStripeSession(o *stripeObject, e *Event) error {
 	a := newAmountReader(o.Currency)
 	total := a.required("amount_total", o.AmountTotal)
 	revenue := total.Sub(a.optional("total_details.amount_tax", o.TotalDetails.AmountTax)).Sub(o.shipping(a, o.TotalDetails.AmountShipping))
-	if e.Snapshot = o.snapshot(a, rankSession, revenue, total); !paid {
+	e.Snapshot = o.snapshot(a, rankSession, revenue, total)
+	if !paid {
 		e.Snapshot.Stage = stores.Awaiting // The payment is slow, or is captured later.
 	}
 	return a.err
@@ -314,7 +315,8 @@ func (o *stripeObject) shipping(a *amountReader, plain text) money.Decimal {
 // a free trial, the order is a lead.
 func (o *stripeObject) snapshot(a *amountReader, rank int64, revenue, total money.Decimal) stores.Snapshot {
 	s := stores.Snapshot{Rank: rank, Status: conversions.Sale, Revenue: stripeAmount(a, revenue), Total: stripeAmount(a, total), Currency: a.currency}
-	if s.Stage, s.PaidAt = stores.Settled, o.paidAt(); !total.IsPositive() {
+	s.Stage, s.PaidAt = stores.Settled, o.paidAt()
+	if !total.IsPositive() {
 		s.Status = conversions.Lead
 	}
 	return s

@@ -42,7 +42,8 @@ func parseStripeCharge(o *stripeObject, e *Event) error {
 
 // parseStripeRefund reads a refund that has failed or was canceled. The charge then has a lower amount_refunded, but no event reports that.
 func parseStripeRefund(o *stripeObject, e *Event) error {
-	if e.Payment.ID = string(cmp.Or(o.PaymentIntent.ID, o.Charge.ID)); o.Status != "failed" && o.Status != "canceled" {
+	e.Payment.ID = string(cmp.Or(o.PaymentIntent.ID, o.Charge.ID))
+	if o.Status != "failed" && o.Status != "canceled" {
 		e.Ignored = "the refund has not failed"
 		return nil
 	}
@@ -66,7 +67,8 @@ func parseStripePaymentIntent(o *stripeObject, e *Event) error {
 const disputeNotLost = "the dispute was not lost"
 
 func parseStripeDispute(o *stripeObject, e *Event) error {
-	if e.Payment.ID = string(cmp.Or(o.PaymentIntent.ID, o.Charge.ID)); o.Status != "lost" {
+	e.Payment.ID = string(cmp.Or(o.PaymentIntent.ID, o.Charge.ID))
+	if o.Status != "lost" {
 		e.Ignored = disputeNotLost
 		return nil
 	}
@@ -83,7 +85,8 @@ func parseStripeCreditNote(o *stripeObject, e *Event) error {
 	a := newAmountReader(o.Currency)
 	e.Order = string(o.Invoice.ID)
 	amount := a.optional("out_of_band_amount", o.OutOfBand)
-	if e.Payment = (stores.Payment{ID: string(o.ID), Currency: a.currency, Refunded: stripeAmount(a, amount)}); a.err == nil && !amount.IsPositive() {
+	e.Payment = (stores.Payment{ID: string(o.ID), Currency: a.currency, Refunded: stripeAmount(a, amount)})
+	if a.err == nil && !amount.IsPositive() {
 		e.Ignored = "the credit note has no refund outside of Stripe"
 	}
 	return a.err

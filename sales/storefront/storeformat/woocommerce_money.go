@@ -27,7 +27,8 @@ func (o *wooOrder) snapshot(a *amountReader) stores.Snapshot {
 	o.setStatus(&s)
 	switch {
 	case refunds.total.IsPositive() && refunds.total.Cmp(total) >= 0 && s.Status != conversions.Rejected:
-		if s.Status, s.Reason = conversions.Rejected, conversions.ReasonRefunded; s.Canceled {
+		s.Status, s.Reason = conversions.Rejected, conversions.ReasonRefunded
+		if s.Canceled {
 			s.Reason = conversions.ReasonCanceled
 		}
 	case s.Status == conversions.Sale && !total.IsPositive():

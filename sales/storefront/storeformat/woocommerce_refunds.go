@@ -90,7 +90,8 @@ func (o *wooOrder) refundableParts(a *amountReader, scale int32) (parts []wooPar
 func matchWooRefund(parts []wooPart, amount int64) (goods int64, found bool) {
 	for _, maxParts := range []int{len(parts), 2} {
 		s := wooSearch{parts: parts, units: make([]int64, len(parts))}
-		if s.try(0, maxParts, amount, 0); s.steps > maxWooSteps {
+		s.try(0, maxParts, amount, 0)
+		if s.steps > maxWooSteps {
 			continue
 		}
 		if s.match == nil || s.ambiguous {
@@ -128,7 +129,8 @@ func (s *wooSearch) try(from, n int, missing, goods int64) {
 	for i := from; i < len(s.parts) && n > 0 && s.steps <= maxWooSteps; i++ {
 		for s.units[i] = 1; s.units[i] <= s.parts[i].left; s.units[i]++ {
 			gross, more := s.parts[i].price(s.units[i])
-			if s.steps++; gross > missing || s.steps > maxWooSteps {
+			s.steps++
+			if gross > missing || s.steps > maxWooSteps {
 				break
 			}
 			s.try(i+1, n-1, missing-gross, goods+more)

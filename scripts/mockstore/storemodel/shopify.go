@@ -195,7 +195,8 @@ func (s *shopify) addExtras(o *shopifyOrder) {
 	if o.subscription == nil && s.chance(12) {
 		card := s.newGiftCard()
 		o.buyer.credit += card.price
-		if o.lines = append(o.lines, card); s.chance(50) {
+		o.lines = append(o.lines, card)
+		if s.chance(50) {
 			o.lines, o.shipping = []*line{card}, value{}
 		}
 	}
@@ -348,7 +349,8 @@ func (s *shopify) refund(o *shopifyOrder, r *shopifyRefund, v value, topics ...s
 		s.emitOrder(o, topics...)
 		topics = nil
 		s.wait(pick(s.simulation, 5*time.Second, 2*day))
-		if r.status = "success"; s.chance(25) {
+		r.status = "success"
+		if s.chance(25) {
 			s.note("fails")
 			r.status, o.closed = "failure", true
 		}

@@ -70,11 +70,13 @@ func TestHistoriesAreConsistentAndHaveEveryAction(t *testing.T) {
 					last = e.Time
 				}
 				for _, o := range h.Orders {
-					if orders++; o.Hidden != "" {
+					orders++
+					if o.Hidden != "" {
 						hidden++
 					}
 				}
-				if store.check(t, h); t.Failed() {
+				store.check(t, h)
+				if t.Failed() {
 					t.Fatalf("seed %d:\n%s", seed, log)
 				}
 			}

@@ -217,7 +217,8 @@ func (s *stripe) refund(p *stripePayment, money int64, mayFail bool) any {
 	fails := mayFail && s.chance(15)
 	if fails || refund["status"] == "pending" {
 		s.wait(2 * day)
-		if refund["status"] = "succeeded"; fails {
+		refund["status"] = "succeeded"
+		if fails {
 			refund["status"], refund["failure_reason"] = "failed", "expired_or_canceled_card"
 		}
 		s.emitObject("refund.updated", refund)
@@ -381,7 +382,8 @@ func (s *stripe) subscribe(p *stripePayment) {
 	}
 	s.emitDiscount("customer.discount.created", p, p.discount)
 	s.emitSubscription("customer.subscription.created", sub)
-	if s.finalize(p, "subscription_create"); !p.paid {
+	s.finalize(p, "subscription_create")
+	if !p.paid {
 		s.payInvoice(p)
 	}
 	if p.session != "" {
@@ -427,7 +429,8 @@ func (s *stripe) changePlan(earlier *stripePayment) {
 		s.note("downgrade")
 		p.price, p.items, p.due = -p.price, p.items.times(-1), value{}
 	}
-	if s.finalize(p, "subscription_update"); !p.paid {
+	s.finalize(p, "subscription_update")
+	if !p.paid {
 		s.payInvoice(p)
 	}
 	s.note("invoice %s", p.id)

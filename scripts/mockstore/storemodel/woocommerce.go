@@ -165,7 +165,8 @@ func (w *woo) chooseKind(o *wooOrder, free bool) bool {
 	case w.chance(10):
 		card := w.newGiftCard()
 		o.buyer.credit += card.price
-		if o.lines = append(o.lines, card); w.chance(50) {
+		o.lines = append(o.lines, card)
+		if w.chance(50) {
 			o.lines, o.shipping = []*line{card}, value{}
 		}
 	case len(o.lines) > 1 && w.chance(20):
@@ -196,7 +197,8 @@ func (w *woo) markPaid(o *wooOrder) {
 		o.transaction = "ch_" + strconv.FormatInt(w.newID(), 10)
 	}
 	o.collect(o.due.money)
-	if o.status = "processing"; o.gateway == "cod" {
+	o.status = "processing"
+	if o.gateway == "cod" {
 		o.status = "completed"
 	}
 }
@@ -260,7 +262,8 @@ func (w *woo) removeItem(o *wooOrder) {
 
 // exchange refunds items and adds others, since WooCommerce has no exchanges of its own.
 func (w *woo) exchange(o *wooOrder) {
-	if w.refundItems(o); !o.closed {
+	w.refundItems(o)
+	if !o.closed {
 		w.wait(time.Minute)
 		w.addItem(o)
 	}
@@ -354,7 +357,8 @@ func (w *woo) refundShipping(o *wooOrder) {
 		money /= 2
 	}
 	if w.refund(o, wooRefund{tax: divide(o.shipping.tax()*money, o.shipping.money)}, value{money: money}) {
-		if o.shippingLeft -= money; money < o.shipping.money {
+		o.shippingLeft -= money
+		if money < o.shipping.money {
 			o.hidden = hiddenWooRefund
 		}
 	}

@@ -123,7 +123,8 @@ func (s *Shop) settle(clicks []*click) {
 		if c.state != clickUncertain {
 			continue
 		}
-		if c.state = clickLost; c.id != "" {
+		c.state = clickLost
+		if c.id != "" {
 			s.totals.LostClicks++
 			s.totals.LongestLoss = max(s.totals.LongestLoss, c.beforeLoss)
 		}
@@ -193,7 +194,8 @@ func (s *Shop) checkList(ctx context.Context, n *Node) []error {
 	got, want := table{}, table{}
 	add := func(to table, txid, clickID, status, currency string, cents int64) {
 		row := to.row(txid + " of click " + clickID)
-		if row.add(status, 1); status != rejected {
+		row.add(status, 1)
+		if status != rejected {
 			row.add(currency, cents)
 		}
 	}

@@ -379,7 +379,8 @@ func TestIndex(t *testing.T) {
 	}
 	seen := 0
 	for l := range x.all() {
-		if seen++; x.find(l.link) != l {
+		seen++
+		if x.find(l.link) != l {
 			t.Fatalf("lease %d is not found", l.link)
 		}
 	}

@@ -78,7 +78,8 @@ func (m *Manager) Run(ctx context.Context, reporter Reporter) {
 		}
 		limiter.record(time.Now())
 		granted, err := reporter.Report(ctx, s)
-		if m.handleOutcome(&s, leases, granted, err); err == nil {
+		m.handleOutcome(&s, leases, granted, err)
+		if err == nil {
 			failures = 0
 			continue
 		}

@@ -188,7 +188,8 @@ func TestRequestsResume(t *testing.T) {
 		if collect() != 1 {
 			t.Errorf("%s: nothing was stated when it was over", name)
 		}
-		if b.sweep(); b.Take(1, 1, 0) || collect() != 1 {
+		b.sweep()
+		if b.Take(1, 1, 0) || collect() != 1 {
 			t.Errorf("%s: a visitor who was turned away later was not heeded", name)
 		}
 	}

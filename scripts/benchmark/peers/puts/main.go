@@ -67,7 +67,8 @@ func run() error {
 	wg.Wait()
 	s.Answers = len(latencies)
 	s.PerSec = float64(s.Answers) / time.Since(began).Seconds()
-	if slices.Sort(latencies); s.Answers > 0 {
+	slices.Sort(latencies)
+	if s.Answers > 0 {
 		at := func(q float64) float64 {
 			return float64(latencies[int(q*float64(s.Answers-1))].Microseconds()) / 1000
 		}
