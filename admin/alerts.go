@@ -29,7 +29,9 @@ type Alerts interface {
 
 func (s *Server) listAlerts(w *response, r *request) error {
 	list := s.opts.Alerts.List(r.Context())
-	list.Alerts, list.Nodes, list.MissingNodes = s.visibleAlerts(r, list.Alerts), nonNil(list.Nodes), nonNil(list.MissingNodes)
+	list.Alerts = s.visibleAlerts(r, list.Alerts)
+	list.Nodes = nonNil(list.Nodes)
+	list.MissingNodes = nonNil(list.MissingNodes)
 	return w.json(http.StatusOK, list)
 }
 

@@ -221,7 +221,9 @@ func (s *Server) verifySession(ctx context.Context, secret string, isLink bool) 
 // useToken records the use of a valid stored token, and returns its principal.
 func (s *Server) useToken(t raftstore.Token) (by principal) {
 	s.opts.TokenUse.Set(t.ID, s.opts.Now())
-	by.id, by.owner, by.binding = t.ID, session.Owner(t.ID), t.Links.Resolve(s.opts.Partners)
+	by.id = t.ID
+	by.owner = session.Owner(t.ID)
+	by.binding = t.Links.Resolve(s.opts.Partners)
 	for _, v := range t.Scopes {
 		by.scopes = append(by.scopes, api.Scope(v))
 	}

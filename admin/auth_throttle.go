@@ -35,7 +35,9 @@ func (f *authThrottle) shouldLog(now time.Time) (unlogged int, ok bool) {
 		f.unlogged++
 		return 0, false
 	}
-	unlogged, f.unlogged, f.lastLogged = f.unlogged, 0, now
+	unlogged = f.unlogged
+	f.unlogged = 0
+	f.lastLogged = now
 	return unlogged, true
 }
 

@@ -85,13 +85,23 @@ func describeChange(c *raftstore.Change, caller principal) api.Change {
 	switch {
 	case c.Records.Kind != "":
 		r := &c.Records
-		it.What, it.Name, it.Count, it.Created, it.Updated, it.Deleted = r.Kind, r.Source, r.Size(), r.Created, r.Updated, r.Deleted
+		it.What = r.Kind
+		it.Name = r.Source
+		it.Count = r.Size()
+		it.Created = r.Created
+		it.Updated = r.Updated
+		it.Deleted = r.Deleted
 	case c.Link != nil:
-		it.What, it.Before, it.After = "link", api.Encode(c.Before), api.Encode(c.After)
+		it.What = "link"
+		it.Before = api.Encode(c.Before)
+		it.After = api.Encode(c.After)
 		it.Links = []api.LinkName{api.NameOf(*c.Link)} // list only the link that Before and After describe
 	case c.Size() == 0 && len(c.Objects) > 0:
 		o := c.Objects[0]
-		it.What, it.Name, it.Before, it.After = o.Kind, o.Name, rawOrNull(o.Before), rawOrNull(o.After)
+		it.What = o.Kind
+		it.Name = o.Name
+		it.Before = rawOrNull(o.Before)
+		it.After = rawOrNull(o.After)
 		if o.Kind == "settings" {
 			it.Before, it.After = withDefaultsFor(it.Before, o.After), withDefaultsFor(it.After, o.Before)
 		}
@@ -297,7 +307,11 @@ func (s *Server) undoChange(w *response, r *request) error {
 		Left: api.NamesOf(u.Skipped), LeftTotal: u.SkippedTotal, SettingsLeft: append([]string{}, u.SettingsSkipped...), Index: u.Index,
 	}
 	if n := u.Records; n.Kind != "" {
-		out.What, out.Created, out.Updated, out.Deleted, out.LeftTotal = n.Kind, int(n.Created), int(n.Updated), int(n.Deleted), u.RecordsSkipped
+		out.What = n.Kind
+		out.Created = int(n.Created)
+		out.Updated = int(n.Updated)
+		out.Deleted = int(n.Deleted)
+		out.LeftTotal = u.RecordsSkipped
 	} else if o.DryRun {
 		out.Differences = &api.Differences{Created: api.NamesOf(u.CreatedKeys), Updated: api.NamesOf(u.UpdatedKeys), Deleted: api.NamesOf(u.DeletedKeys)}
 	}

@@ -192,6 +192,8 @@ func (s *Server) eraseLocal(ctx context.Context, in api.EraseRequest) (api.Erase
 	ctx, cancel := context.WithTimeout(ctx, eraseRoundTimeout)
 	defer cancel()
 	e, err := s.opts.Erasures.EraseLocal(ctx, in)
-	e.Node, e.ClickIDs, e.Left = s.opts.NodeID, nonNil(e.ClickIDs), nonNil(e.Left)
+	e.Node = s.opts.NodeID
+	e.ClickIDs = nonNil(e.ClickIDs)
+	e.Left = nonNil(e.Left)
 	return e, err
 }

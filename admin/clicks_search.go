@@ -21,7 +21,9 @@ const (
 // validateSearch trims the fields of q and sets the default limit. It returns a problem if a field
 // is invalid, or if q would match every click.
 func validateSearch(q *api.ClickSearch) error {
-	q.Text, q.Order, q.IP = strings.TrimSpace(q.Text), strings.TrimSpace(q.Order), strings.TrimSpace(q.IP)
+	q.Text = strings.TrimSpace(q.Text)
+	q.Order = strings.TrimSpace(q.Order)
+	q.IP = strings.TrimSpace(q.IP)
 	q.ClickID, q.Visitor = strings.ToLower(strings.TrimSpace(q.ClickID)), strings.ToLower(strings.TrimSpace(q.Visitor))
 	q.Limit = cmp.Or(q.Limit, defaultSearchLimit)
 	_, err := netip.ParseAddr(q.IP)

@@ -42,7 +42,9 @@ const (
 
 func (s *Server) getCluster(w *response, r *request) error {
 	c := s.opts.Cluster()
-	c.Nodes, c.Warnings, c.Alerts = nonNil(c.Nodes), nonNil(c.Warnings), s.visibleAlerts(r, c.Alerts)
+	c.Nodes = nonNil(c.Nodes)
+	c.Warnings = nonNil(c.Warnings)
+	c.Alerts = s.visibleAlerts(r, c.Alerts)
 	return w.json(http.StatusOK, c)
 }
 

@@ -320,7 +320,10 @@ func (v *conversionView) author(version *conversions.EntryVersion) string {
 func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 	if !v.viewer.SeesClick(e.ByCoupon) {
 		hidden := *e
-		hidden.Link, hidden.Domain, hidden.Slug, hidden.Click = 0, "", "", conversions.ClickUnknown
+		hidden.Link = 0
+		hidden.Domain = ""
+		hidden.Slug = ""
+		hidden.Click = conversions.ClickUnknown
 		hidden.ClickID, hidden.Clicked = conversions.HideClickID(e.ClickID, e.OrderNumber()), e.Time()
 		e = &hidden
 	}
@@ -331,7 +334,9 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 		Seq: current.Seq, Source: current.Source.String(), Author: v.author(current), Domain: e.Domain, Slug: e.Slug,
 	}
 	c.Reversal = reversalOf(e, len(e.Versions)-1)
-	c.Store, c.OrderNumber, c.Renewal = e.Order.Store, e.Order.Number, !e.FirstOrder.IsZero()
+	c.Store = e.Order.Store
+	c.OrderNumber = e.Order.Number
+	c.Renewal = !e.FirstOrder.IsZero()
 	c.Assigned, c.Coupon = e.Assigned, e.Order.Coupon
 	if v.viewer != nil {
 		c.Coupon = e.CreditedCoupon() // Any other may be another partner's.

@@ -124,7 +124,9 @@ func (s *Server) runExplain(w *response, r *request, t Overrides) error {
 	if err != nil {
 		return err
 	}
-	a.Node, a.DryRun, a.Notices = s.opts.NodeID, dryRun, s.explainNotices(&a.Lookup, t.Link)
+	a.Node = s.opts.NodeID
+	a.DryRun = dryRun
+	a.Notices = s.explainNotices(&a.Lookup, t.Link)
 	if t.HideBans { // these identifiers would link the address to click records
 		a.Visitor.Pseudonym, a.Visitor.IPKey = "", ""
 	}

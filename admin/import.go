@@ -124,7 +124,9 @@ func importProblem(err error, res *api.ImportResult, dryRun bool) error {
 	switch {
 	case errors.As(err, &format):
 		p = api.NewProblem(api.KindBadFile, "%s; %s", err, outcome)
-		p.Line, p.Header, p.Advice = format.Line, format.Header, format.Advice()
+		p.Line = format.Line
+		p.Header = format.Header
+		p.Advice = format.Advice()
 	case errors.Is(err, nginx.ErrUsageMismatch):
 		p = api.NewProblem(api.KindRejectedLines, "%s; %s", err, outcome)
 		p.Advice = cmp.Or(advice.Of(err), &advice.Advice{Summary: err.Error()})

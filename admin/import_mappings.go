@@ -146,7 +146,9 @@ func (s *Server) importMapping(r *request, kind string) (*api.Mapping, error) {
 	}
 	m.Override(&given)
 	m.AddAssignments(r.query["assign"])
-	m.Zone, m.Filter, m.Source = cmp.Or(r.query.Get("tz"), m.Zone), cmp.Or(r.query.Get("filter"), m.Filter), cmp.Or(r.query.Get("source"), m.Source)
+	m.Zone = cmp.Or(r.query.Get("tz"), m.Zone)
+	m.Filter = cmp.Or(r.query.Get("filter"), m.Filter)
+	m.Source = cmp.Or(r.query.Get("source"), m.Source)
 	if !r.query.Has("save_mapping") {
 		return m, nil
 	}

@@ -120,7 +120,9 @@ func tableProblem(err error) error {
 	switch {
 	case errors.As(err, &format):
 		p := api.NewProblem(api.KindBadFile, "%s", err)
-		p.Line, p.Header, p.Advice = format.Line, format.Header, format.Advice()
+		p.Line = format.Line
+		p.Header = format.Header
+		p.Advice = format.Advice()
 		for _, other := range format.Others {
 			p.Others = append(p.Others, api.LineError{Line: other.Line, Error: other.Problem, Advice: other.Advice()})
 		}

@@ -189,12 +189,18 @@ func readLink(body object, want *link.Key) (l *link.Link, notices []string, err 
 // keyMismatch returns the problem for a link whose key differs between the body and the URL. The
 // problem names the field that differs.
 func keyMismatch(body, address link.Key) error {
-	field, in, at := "slug", body.Slug, address.Slug
+	field := "slug"
+	in := body.Slug
+	at := address.Slug
 	switch {
 	case body.Domain != address.Domain:
-		field, in, at = "domain", body.Domain, address.Domain
+		field = "domain"
+		in = body.Domain
+		at = address.Domain
 	case body.Match != address.Match:
-		field, in, at = "match", body.Match.String(), address.Match.String()
+		field = "match"
+		in = body.Match.String()
+		at = address.Match.String()
 	}
 	return api.NewProblem(api.KindDisagreement, "%s is %q in the body and %q in the address", field, api.Clip(in), api.Clip(at)).At(field, in)
 }

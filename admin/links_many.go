@@ -56,7 +56,10 @@ func (s *Server) listLinks(w *response, r *request) error {
 }
 
 func (s *Server) parseListQuery(r *request) (q linklist.Query, err error) {
-	q.Tag, q.Text, q.Cursor, q.Bound = r.query.Get("tag"), r.query.Get("text"), r.query.Get("cursor"), r.caller.binding
+	q.Tag = r.query.Get("tag")
+	q.Text = r.query.Get("text")
+	q.Cursor = r.query.Get("cursor")
+	q.Bound = r.caller.binding
 	if q.Domain, err = r.domain(); err != nil {
 		return q, err
 	}

@@ -92,7 +92,9 @@ func (s *Server) createPayout(w *response, r *request) error {
 	if !dryRun && len(plan.Items) > 0 {
 		ctx, cancel := r.writeContext()
 		defer cancel()
-		plan.ID, plan.CreatedBy, status = payoutfile.NewID(), s.author(r).Name, http.StatusCreated
+		plan.ID = payoutfile.NewID()
+		plan.CreatedBy = s.author(r).Name
+		status = http.StatusCreated
 		index, err := s.opts.Statements.CreatePayout(ctx, statements.CreatePayout{Payout: plan.Payout})
 		if err != nil {
 			return payoutProblem(err, plan.ID)

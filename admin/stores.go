@@ -50,7 +50,9 @@ func (s *Server) secretWarnings(v stores.Store) []string {
 		}
 		return secret
 	}
-	warnings, secret, all := []string{}, plain(v), s.opts.Stores.Stores()
+	warnings := []string{}
+	secret := plain(v)
+	all := s.opts.Stores.Stores()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if name != v.Name && secret != "" && plain(all[name]) == secret {
 			warnings = append(warnings, fmt.Sprintf("the store %s has the same secret, so an order that is sent to both is booked and paid twice; "+

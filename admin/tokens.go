@@ -13,7 +13,9 @@ import (
 func describeToken(t raftstore.Token) api.Token {
 	it := api.Token{ID: t.ID, Name: t.Name, Scopes: t.Scopes, Note: t.Note, Postback: describeBinding(t.Postback)}
 	if t.Links != nil {
-		it.Tags, it.Domains, it.Partner = t.Links.Tags, t.Links.Domains, t.Links.Partner
+		it.Tags = t.Links.Tags
+		it.Domains = t.Links.Domains
+		it.Partner = t.Links.Partner
 	}
 	if !t.CreatedAt.IsZero() {
 		it.CreatedAt = &t.CreatedAt
@@ -104,7 +106,9 @@ func (s *Server) createToken(w *response, r *request) error {
 	}
 	t, plaintext := api.NewToken()
 	t.Links, t.Postback = links, binding
-	t.Name, t.Scopes, t.Note = in.Name, in.Scopes, in.Note
+	t.Name = in.Name
+	t.Scopes = in.Scopes
+	t.Note = in.Note
 	if in.ExpiresAt != nil {
 		t.ExpiresAt = in.ExpiresAt.UTC()
 	}

@@ -55,7 +55,9 @@ func (a *alarm) poll() {
 	switch {
 	case count > a.unlogged:
 		if !a.active {
-			a.active, a.unloggedAtStart, a.startedAt = true, a.unlogged, now
+			a.active = true
+			a.unloggedAtStart = a.unlogged
+			a.startedAt = now
 			a.l.logger.Error("clicks are being redirected without being logged",
 				"error", a.reason(), "unlogged", count-a.unlogged, "unsynced_for", a.l.UnsyncedAge())
 		}

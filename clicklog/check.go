@@ -214,7 +214,9 @@ func openOffline(fsys filesystem, dir string) (*offlineLog, error) {
 	switch {
 	case known:
 		a.l.id, _ = st.logID()
-		a.ringPath, a.clean, a.durable = st.Ring, st.Clean, Offset(st.Durable)
+		a.ringPath = st.Ring
+		a.clean = st.Clean
+		a.durable = Offset(st.Durable)
 	case errors.Is(err, errBadState):
 		a.stateProblem = "its checksum does not match: counters may be lost, records are not"
 	case !errors.Is(err, fs.ErrNotExist):

@@ -318,7 +318,9 @@ func (l *Log) checkpoint() error {
 	l.mu.Lock()
 	s := &l.state
 	if s.Durable != at.last || s.Unlogged != unlogged {
-		s.Durable, s.Clicks, s.Unlogged = at.last, at.clicks, unlogged
+		s.Durable = at.last
+		s.Clicks = at.clicks
+		s.Unlogged = unlogged
 		l.stateChanges++
 	}
 	changes, b := l.stateChanges, s.clone()

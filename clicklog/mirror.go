@@ -117,7 +117,9 @@ func (l *Log) appendFrames(ctx context.Context, b []byte) (rest []byte, err erro
 			return nil, err
 		}
 		l.writer.wake(end)
-		b, last, clicks = b[size:], f.offset, f.clicks
+		b = b[size:]
+		last = f.offset
+		clicks = f.clicks
 	}
 }
 

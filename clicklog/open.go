@@ -229,7 +229,9 @@ func (l *Log) startRun(r *recovery, boot string) error {
 	l.state.Run++
 	l.run = l.state.Run
 	l.ring.run.Store(l.run)
-	l.state.Clean, l.state.Boot, l.state.Ring = false, boot, l.ring.path
+	l.state.Clean = false
+	l.state.Boot = boot
+	l.state.Ring = l.ring.path
 	l.state.RingBytes = int64(len(l.ring.data))
 	l.state.Durable, l.state.Clicks = durable, clicks
 	l.state.Unlogged = l.ring.unlogged.Load()

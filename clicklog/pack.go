@@ -215,7 +215,9 @@ func (p *packer) fillBlock(in *scanner, last uint64) error {
 		if kind > kindOther {
 			return fmt.Errorf("%w: record %d has the unknown kind %d", errUnpackable, f.offset, kind)
 		}
-		p.frames, p.compact, p.clicks = append(p.frames, raw...), appendCompact(p.compact, f.payload, kind), f.clicks
+		p.frames = append(p.frames, raw...)
+		p.compact = appendCompact(p.compact, f.payload, kind)
+		p.clicks = f.clicks
 		p.block.count++
 	}
 	if in.pos >= in.limit && in.next != last+1 {

@@ -200,7 +200,9 @@ func (r *Reader) readBatch(maxRecords, maxBytes int) (Batch, error) {
 	last := r.seg.last.Load()
 	r.s.limit = r.seg.validEnd.Load()
 	for len(b.Records) < maxRecords {
-		want, end, unanchored := r.s.next, r.s.end, r.s.unanchored
+		want := r.s.next
+		end := r.s.end
+		unanchored := r.s.unanchored
 		r.s.pinned = len(b.Records) > 0
 		f, err := r.s.frame()
 		if err == errBufferPinned {
@@ -252,7 +254,9 @@ func (r *Reader) release() {
 	if r.f != nil {
 		_ = r.f.Close() // the file was only read
 	}
-	r.seg, r.f, r.s = nil, nil, nil
+	r.seg = nil
+	r.f = nil
+	r.s = nil
 }
 
 // seek returns a position in the segment at or shortly before the record with the given offset. It

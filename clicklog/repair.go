@@ -126,7 +126,9 @@ func (l *Log) rewrite(ctx context.Context, s *segment, r io.Reader) error {
 	} else if !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	m.head.log, m.head.node, m.head.hasBlocks = l.id, l.opts.Node, false
+	m.head.log = l.id
+	m.head.node = l.opts.Node
+	m.head.hasBlocks = false
 	m.foot = footer{first: s.base, at: headerBytes, sealedAt: time.Unix(0, s.ended.Load())}
 	_, m.foot.last = l.extentOf(s.base)
 	f, err := stageFile(l.fs, "segment", s.path, m.writeTo)

@@ -60,7 +60,9 @@ func (s *scanner) frame() (frame, error) {
 		}
 		if err == nil && s.plausible(f.offset) {
 			s.start, s.end = s.pos, s.pos+int64(size)
-			s.pos, s.next, s.unanchored = s.end, f.offset+1, false
+			s.pos = s.end
+			s.next = f.offset + 1
+			s.unanchored = false
 			return f, nil
 		}
 		s.pos += resyncStep
@@ -89,7 +91,9 @@ func (s *scanner) plausible(offset uint64) bool {
 
 // unread pushes back the last frame returned, which must have the given offset.
 func (s *scanner) unread(offset uint64) {
-	s.pos, s.end, s.next = s.start, s.start, offset
+	s.pos = s.start
+	s.end = s.start
+	s.next = offset
 }
 
 // lastFrameBytes returns the encoding of the last frame returned, including padding.
@@ -167,7 +171,9 @@ func (s *scanner) walk(upTo uint64, fn func(frame) error) (scanSummary, error) {
 		if found.count == 0 {
 			found.first = f.offset
 		}
-		found.last, found.clicks, found.end = f.offset, f.clicks, s.end
+		found.last = f.offset
+		found.clicks = f.clicks
+		found.end = s.end
 		found.count++
 		if fn != nil {
 			if err := fn(f); err != nil {

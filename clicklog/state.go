@@ -87,7 +87,9 @@ func decodeState(b []byte) (state, error) {
 // clone returns a deep copy of s.
 func (s *state) clone() state {
 	c := *s
-	c.Dropped, c.Gaps, c.Damaged = maps.Clone(s.Dropped), slices.Clone(s.Gaps), slices.Clone(s.Damaged)
+	c.Dropped = maps.Clone(s.Dropped)
+	c.Gaps = slices.Clone(s.Gaps)
+	c.Damaged = slices.Clone(s.Damaged)
 	c.GapRecords = slices.Clone(s.GapRecords)
 	return c
 }

@@ -186,7 +186,9 @@ func (w *writer) cycle() error {
 	if err := w.write(head, w.l.segmentBytes); err != nil {
 		return w.abandonSegment(fmt.Errorf("write segment: %w", err))
 	}
-	seg, f, at := w.seg, w.f, w.at
+	seg := w.seg
+	f := w.f
+	at := w.at
 	full := at.end >= w.l.segmentBytes || w.segmentTooOld() || w.sealReply != nil && at.last >= seg.base
 	if full {
 		if err := w.writeFooter(); err != nil {
@@ -261,7 +263,9 @@ func (w *writer) checksumFrames(b []byte) writePos {
 			return at // the remainder is an incomplete frame
 		}
 		setFrameChecksum(rest, w.l.seed)
-		at.start, at.last, at.clicks = at.pos, f.offset, f.clicks
+		at.start = at.pos
+		at.last = f.offset
+		at.clicks = f.clicks
 		at.pos += uint64(size)
 		at.end += int64(size)
 	}

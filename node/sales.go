@@ -103,7 +103,9 @@ const rollbackWindow = 24 * time.Hour
 // openLedger creates the background job for the ledger of conversions. A new node starts the ledger
 // at once.
 func (n *Node) openLedger() error {
-	opened, ledger, known := time.Now(), conversions.Of(n.store), partners.Of(n.store)
+	opened := time.Now()
+	ledger := conversions.Of(n.store)
+	known := partners.Of(n.store)
 	logger := n.logger.With("component", "conversions")
 	history := &upgrade.Submitter{
 		Ledger: ledger, Rules: func() *credit.Rules { return credit.New(n.store, known) }, Logger: logger,

@@ -208,7 +208,9 @@ func (rs *restorer) flush() error {
 			return stagingError(err)
 		}
 	}
-	rs.links, rs.commands, rs.bytes = rs.links[:0], nil, 0
+	rs.links = rs.links[:0]
+	rs.commands = nil
+	rs.bytes = 0
 	return nil
 }
 

@@ -95,7 +95,9 @@ func newBucketTable() *bucketTable {
 		if t.byNumber[b.Number].Name != "" || names[b.Name] {
 			panic(fmt.Sprintf("BUG: the number or name of bucket %d (%s) is registered twice", b.Number, b.Name))
 		}
-		t.byNumber[b.Number], names[b.Name], t.all = b, true, append(t.all, bucket(b.Number))
+		names[b.Name] = true
+		t.all = append(t.all, bucket(b.Number))
+		t.byNumber[b.Number] = b
 	}
 	slices.Sort(t.all)
 	return t

@@ -128,7 +128,9 @@ func (q *applyQueue) run() {
 // is waiting for a result, it stops at a slow batch, such as a chunk of an import. It then returns
 // the slow batch without applying it.
 func (q *applyQueue) applyMerged(b *queuedBatch) (rest *queuedBatch) {
-	merged, logs, bytes := []queuedBatch{*b}, b.logs, dataBytes(b.logs)
+	merged := []queuedBatch{*b}
+	logs := b.logs
+	bytes := dataBytes(b.logs)
 	awaited := b.results != nil
 	// This goroutine is the only receiver, so the receive cannot block.
 	for len(b.logs) > 0 && bytes < slowBatchBytes/2 && len(q.batches) > 0 {
@@ -138,7 +140,9 @@ func (q *applyQueue) applyMerged(b *queuedBatch) (rest *queuedBatch) {
 			break
 		}
 		awaited = awaited || b.results != nil
-		merged, logs, bytes = append(merged, *b), append(logs, b.logs...), bytes+dataBytes(b.logs)
+		merged = append(merged, *b)
+		logs = append(logs, b.logs...)
+		bytes = bytes + dataBytes(b.logs)
 	}
 	var results []any
 	if len(logs) > 0 {

@@ -92,7 +92,9 @@ func newHistoryCursor(tx *bbolt.Tx, links *bbolt.Bucket) *historyCursor {
 }
 
 func (c *historyCursor) setVersion(key, value []byte) (err error) {
-	c.versionKey, c.versionValue, c.linkKey = key, value, nil
+	c.versionKey = key
+	c.versionValue = value
+	c.linkKey = nil
 	if key != nil {
 		c.linkKey, _, err = history.SplitVersionKey(key)
 	}

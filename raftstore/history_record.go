@@ -12,7 +12,9 @@ import (
 // set, it loads that change. Otherwise it starts a new change. If by is nil, the command is not
 // recorded.
 func (tx *applyTx) startHistoryEntry(by *history.Author, at stamp) (err error) {
-	tx.change, tx.changeDirty, tx.multiCommand = nil, false, false
+	tx.change = nil
+	tx.changeDirty = false
+	tx.multiCommand = false
 	if by == nil {
 		return nil
 	}
@@ -199,7 +201,9 @@ type tokenRecord struct {
 func recordOf(t *Token) tokenRecord {
 	r := tokenRecord{Name: t.Name, Note: t.Note, Scopes: t.Scopes}
 	if t.Links != nil {
-		r.Tags, r.Domains, r.Partner = t.Links.Tags, t.Links.Domains, t.Links.Partner
+		r.Tags = t.Links.Tags
+		r.Domains = t.Links.Domains
+		r.Partner = t.Links.Partner
 	}
 	if !t.ExpiresAt.IsZero() {
 		r.ExpiresAt = t.ExpiresAt.Format("2006-01-02T15:04:05Z")

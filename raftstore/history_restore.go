@@ -78,7 +78,9 @@ func (c setLinks) AppendBody(dst []byte) []byte {
 
 func decodeSetLinks(d *decoder) (c setLinks, err error) {
 	for range d.Count("number of links") {
-		key, revision, b := d.Bytes("link key"), d.Uvarint("revision"), d.Bytes("link")
+		key := d.Bytes("link key")
+		revision := d.Uvarint("revision")
+		b := d.Bytes("link")
 		if d.Err() != nil {
 			return c, d.Err()
 		}

@@ -55,7 +55,9 @@ func (c renameLink) apply(tx *applyTx, at stamp) (result, error) {
 		return result{rejection: ErrExists}, nil
 	}
 	*renamed = *old
-	renamed.Domain, renamed.Match, renamed.Slug = c.to.Domain, c.to.Match, c.to.Slug
+	renamed.Domain = c.to.Domain
+	renamed.Match = c.to.Match
+	renamed.Slug = c.to.Slug
 	if (c.keepOld || c.to.Domain != c.from.Domain) && regexLimitReached(tx.links, renamed) {
 		return result{rejection: ErrTooManyRegexes}, nil
 	}

@@ -59,7 +59,9 @@ func (c admit) apply(tx *applyTx, at stamp) (result, error) {
 	if !readmission {
 		n = nodeRecord{wanted: c.Role, key: c.Key, joined: at.Index}
 	}
-	n.token, n.version, n.level = c.Token, c.Version, c.Level
+	n.token = c.Token
+	n.version = c.Version
+	n.level = c.Level
 	if _, member := reg.configuration.server(c.ID); !member {
 		n.address, n.wanted = c.Address, c.Role
 	}

@@ -206,8 +206,12 @@ func (n *nodeRecord) append(dst []byte) []byte {
 func decodeNode(b []byte) (n nodeRecord, err error) {
 	d := newDecoder(b)
 	n.wanted, n.key = d.role("wanted role"), d.Hash("key")
-	n.joined, n.removed, n.level = d.Uvarint("joined index"), d.Uvarint("removed index"), d.Uvarint("level")
-	n.version, n.address, n.token = d.String("version"), d.String("address"), d.String("join token id")
+	n.joined = d.Uvarint("joined index")
+	n.removed = d.Uvarint("removed index")
+	n.level = d.Uvarint("level")
+	n.version = d.String("version")
+	n.address = d.String("address")
+	n.token = d.String("join token id")
 	return n, d.Done()
 }
 

@@ -112,6 +112,8 @@ func (d *decoder) joinToken() JoinToken {
 	if uses < 1 || uses > MaxJoinUses || used > uses {
 		d.Fail("uses of join token")
 	}
-	t.Uses, t.Used, t.ExpiresAt = int(uses), int(used), d.Time("expiry")
+	t.Uses = int(uses)
+	t.Used = int(used)
+	t.ExpiresAt = d.Time("expiry")
 	return t
 }

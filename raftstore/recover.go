@@ -151,7 +151,9 @@ func (r *inspection) readLog(log *raftlog.Store, dir string) (c raft.Configurati
 		return c, fmt.Errorf("list snapshots: %w", err)
 	}
 	if len(metas) > 0 {
-		c, r.LastIndex, r.term = metas[0].Configuration, metas[0].Index, metas[0].Term
+		c = metas[0].Configuration
+		r.LastIndex = metas[0].Index
+		r.term = metas[0].Term
 	}
 	first, err1 := log.FirstIndex()
 	last, err2 := log.LastIndex()

@@ -173,7 +173,10 @@ func (tx *applyTx) stageLink(key []byte, l, live *link.Link, at stamp) error {
 		tx.tableUpdates = append(tx.tableUpdates, tableUpdate{put: live, staged: true})
 		return tx.PutSealed(tx.staged, key, tx.links.Get(key))
 	default:
-		l.Number, l.CreatedAt, l.UpdatedAt, l.Change = live.Number, live.CreatedAt, at.Time, live.Change
+		l.Number = live.Number
+		l.CreatedAt = live.CreatedAt
+		l.UpdatedAt = at.Time
+		l.Change = live.Change
 		tx.reserveVariantIDs(l, live)
 	}
 	l.Revision = at.Index

@@ -35,7 +35,9 @@ func newSecrets() *secrets {
 
 func (s *secrets) clone() *secrets {
 	c := newSecrets()
-	c.set, c.revision, c.last = s.set, s.revision, s.last
+	c.set = s.set
+	c.revision = s.revision
+	c.last = s.last
 	for number, id := range s.names {
 		c.add(number, id)
 	}

@@ -55,7 +55,9 @@ func (s *Server) newBatch() *batch {
 // reports whether the client has closed its side of the connection.
 func (b *batch) receive(l *loop, c *conn, ended bool) {
 	s := c.socket.(*socket)
-	s.drained, s.hangup, s.budget = false, ended, readBudget
+	s.drained = false
+	s.hangup = ended
+	s.budget = readBudget
 	if !s.ready && !l.advanceHandshake(b, c) {
 		return
 	}

@@ -79,7 +79,9 @@ func (r *request) explainLookup() explain.Lookup {
 		}
 	}
 	if found && !m.Default {
-		l.Match, l.Slug, l.Revision = m.Match.String(), string(m.Slug), m.Revision
+		l.Match = m.Match.String()
+		l.Slug = string(m.Slug)
+		l.Revision = m.Revision
 	}
 	return l
 }

@@ -200,7 +200,9 @@ func (l *loop) insert(c *conn) error {
 		return err
 	}
 	l.free = l.free[:len(l.free)-1]
-	l.conns[slot], l.nextCheck[slot], s.slot = c, 0, slot
+	l.conns[slot] = c
+	l.nextCheck[slot] = 0
+	s.slot = slot
 	if l.empty {
 		l.empty = false
 		l.wake()
@@ -289,7 +291,9 @@ func (l *loop) setDeadline() bool {
 // most connections, because loading 100,000 of them from memory takes 5 ms.
 func (l *loop) closeExpired(now time.Time) {
 	r := l.server.conns
-	stamp, last, idle := r.stamp(now), r.drainDeadline.Load(), int64(l.server.options.IdleTimeout)
+	stamp := r.stamp(now)
+	last := r.drainDeadline.Load()
+	idle := int64(l.server.options.IdleTimeout)
 	var late []*conn
 	l.mu.Lock()
 	for slot, c := range l.conns {

@@ -186,7 +186,10 @@ func kindName(k click.Kind) string {
 
 func (r *registry) collect(ch chan<- prometheus.Metric, counter func(*prometheus.Desc, uint64, ...string)) {
 	r.mu.Lock()
-	open, accepted, rejected, displaced := len(r.open), r.accepted, r.rejected, r.displaced
+	open := len(r.open)
+	accepted := r.accepted
+	rejected := r.rejected
+	displaced := r.displaced
 	r.mu.Unlock()
 	ch <- prometheus.MustNewConstMetric(descOpen, prometheus.GaugeValue, float64(open))
 	counter(descAccepted, accepted)

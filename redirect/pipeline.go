@@ -109,11 +109,15 @@ func (r *request) fillClick(linked bool) {
 	c.Host, c.Path = unsafe.String(unsafe.SliceData(r.host), len(r.host)), r.target.slug()
 	c.Domain, c.Slug = c.Host, c.Path
 	if linked {
-		c.Domain, c.Slug, c.Revision = m.Domain, m.Slug, m.Revision
+		c.Domain = m.Domain
+		c.Slug = m.Slug
+		c.Revision = m.Revision
 	}
 	c.UserAgent = r.headers.userAgent
 	c.Country, c.ASN = r.place.Country, r.place.ASN
-	c.Device, c.OS, c.Browser = r.agent.Device.String(), r.agent.OS.String(), r.agent.Browser.String()
+	c.Device = r.agent.Device.String()
+	c.OS = r.agent.OS.String()
+	c.Browser = r.agent.Browser.String()
 	c.Language = r.language
 	c.Referrer = r.headers.referrer
 	c.Query = r.target.query
@@ -138,7 +142,9 @@ func (r *request) kind() click.Kind {
 // judge computes the fraud score of the visit. It runs even if the link is disabled or has expired.
 func (s *Server) judge(r *request) {
 	if s.own.Contains(r.client) {
-		r.own, r.click.Verdict, r.click.Reasons = true, click.Invalid, ownReasons
+		r.own = true
+		r.click.Verdict = click.Invalid
+		r.click.Reasons = ownReasons
 		return
 	}
 	if s.options.Fraud == nil {
@@ -155,7 +161,9 @@ func (s *Server) judge(r *request) {
 	} else {
 		s.options.Fraud.Judge(&r.visit, j)
 	}
-	r.click.Score, r.click.Verdict, r.click.Reasons = j.Score, j.Verdict, j.Reasons
+	r.click.Score = j.Score
+	r.click.Verdict = j.Verdict
+	r.click.Reasons = j.Reasons
 }
 
 // judgeLimited is like judge, but for a link with a click limit. If this node has no clicks left,
@@ -166,7 +174,9 @@ func (s *Server) judgeLimited(r *request) {
 	case r.inLoop && s.options.Limits.Left(r.match.Number, r.match.MaxClicks) == 0:
 		r.mustWait = true
 	case r.judged != nil:
-		r.click.Score, r.click.Verdict, r.click.Reasons = r.judged.Score, r.judged.Verdict, r.judged.Reasons
+		r.click.Score = r.judged.Score
+		r.click.Verdict = r.judged.Verdict
+		r.click.Reasons = r.judged.Reasons
 	default:
 		s.judge(r)
 	}

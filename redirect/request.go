@@ -71,9 +71,19 @@ func (r *request) reset() {
 			*b = nil
 		}
 	}
-	r.target, r.vars, r.location, r.secrets = target{}, link.Vars{}, nil, nil
-	r.visit, r.facts, r.reservedClick, r.mustWait = fraud.Visit{}, condition.Facts{Header: r.facts.Header}, false, false
-	r.addressHidden, r.relayed, r.own, r.near, r.broken = false, false, false, false, ""
+	r.target = target{}
+	r.vars = link.Vars{}
+	r.location = nil
+	r.secrets = nil
+	r.visit = fraud.Visit{}
+	r.facts = condition.Facts{Header: r.facts.Header}
+	r.reservedClick = false
+	r.mustWait = false
+	r.addressHidden = false
+	r.relayed = false
+	r.own = false
+	r.near = false
+	r.broken = ""
 	// Reserved paths skip the lookup, which would otherwise overwrite this setting.
 	r.match.Settings.Secure = nil
 	r.referrerHost, r.altSvc = r.referrerHost[:0], r.altSvc[:0]

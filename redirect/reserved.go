@@ -27,7 +27,9 @@ func (s *Server) serveReserved(ctx *fasthttp.RequestCtx, c *conn, r *request) bo
 	status, body := s.fixedResponse(&r.target)
 	kind := valueText
 	if text := s.fileFor(r); text != "" {
-		status, body, kind = 200, []byte(text), contentType(r.target.path, text)
+		status = 200
+		body = []byte(text)
+		kind = contentType(r.target.path, text)
 	}
 	if status == 0 {
 		return reserved(r.target.path) && (s.servePostback(ctx, c, r) || s.serveStore(ctx, c, r))

@@ -56,7 +56,9 @@ func (m *TableMapping) Override(other *TableMapping) {
 	maps.DeleteFunc(m.Columns, func(_, column string) bool { return isMentioned(column) })
 	m.SkipColumns = append(slices.DeleteFunc(m.SkipColumns, isMentioned), other.SkipColumns...)
 	m.Columns, m.Statuses = overrideKeys(m.Columns, other.Columns), overrideKeys(m.Statuses, other.Statuses)
-	m.Currency, m.Dates, m.Decimal = cmp.Or(other.Currency, m.Currency), cmp.Or(other.Dates, m.Dates), cmp.Or(other.Decimal, m.Decimal)
+	m.Currency = cmp.Or(other.Currency, m.Currency)
+	m.Dates = cmp.Or(other.Dates, m.Dates)
+	m.Decimal = cmp.Or(other.Decimal, m.Decimal)
 	m.IgnoreTotals = m.IgnoreTotals || other.IgnoreTotals
 	if len(other.TotalLabels) > 0 {
 		m.TotalLabels = other.TotalLabels

@@ -76,7 +76,10 @@ type LeftOut struct {
 func PayeeOf(e *partners.Entry) Payee {
 	p := Payee{Name: cmp.Or(e.Value.DisplayName, e.Name), SetAt: e.Value.PayoutSetAt, Replaced: e.Value.PayoutReplaced}
 	if d := e.Value.Payout; d != nil {
-		p.Method, p.Account, p.Holder, p.Business = d.Method, cmp.Or(d.Email, d.Details), d.Holder, d.Business
+		p.Method = d.Method
+		p.Account = cmp.Or(d.Email, d.Details)
+		p.Holder = d.Holder
+		p.Business = d.Business
 	}
 	return p
 }

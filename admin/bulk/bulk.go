@@ -191,7 +191,9 @@ func (p *plan) execute(ctx context.Context) (_ *plan, err error) {
 	}
 	r := &p.result
 	r.Skipped = r.Updated + r.Deleted - done.Updated - done.Deleted
-	r.Updated, r.Deleted, r.Index = done.Updated, done.Deleted, done.Index
+	r.Updated = done.Updated
+	r.Deleted = done.Deleted
+	r.Index = done.Index
 	if done.Change != 0 {
 		r.Change = fmt.Sprint(done.Change)
 	}

@@ -29,7 +29,9 @@ type respellings struct {
 // acceptRespelling imports a suspect that loops only because exact links ignore case and trailing
 // slashes. It becomes a regex link for just its own spelling. Other exact links are rejected.
 func (in *Importer) acceptRespelling(s *suspect) error {
-	it, l, r := s.item, *s.link, &in.respellings
+	it := s.item
+	l := *s.link
+	r := &in.respellings
 	key := link.Key{Domain: l.Domain, Slug: strings.ToLower(strings.Trim(l.Slug, "/"))}
 	// Spellings with different targets could redirect to each other.
 	earlier, repeated := r.targets[key]

@@ -46,7 +46,10 @@ func (in *Importer) findSuspect(it linkfile.Item) *suspect {
 			return nil
 		}
 		l = link.New()
-		l.Domain, l.Match, l.Slug, l.Target = it.Domain, link.Prefix, catchAllSlug, *it.Settings.DefaultTarget
+		l.Domain = it.Domain
+		l.Match = link.Prefix
+		l.Slug = catchAllSlug
+		l.Target = *it.Settings.DefaultTarget
 	}
 	if !l.Enabled {
 		return nil

@@ -51,7 +51,10 @@ func (in *Importer) runStrictMerge(file io.Reader, size int64) error {
 		return err
 	}
 	// Reset the state that the second pass collects again, so that nothing is counted twice.
-	in.regexes, in.tally, in.duplicateRows, in.respellings = regexSet{}, tally{}, api.Notice{}, respellings{}
+	in.regexes = regexSet{}
+	in.tally = tally{}
+	in.duplicateRows = api.Notice{}
+	in.respellings = respellings{}
 	in.result.Warned, in.result.Warnings = 0, []api.LineError{}
 	in.given = linkowner.NewTally(in.cfg.Partners)
 	return in.runMerge(spool)
@@ -118,7 +121,9 @@ func (in *Importer) simulateLink(it linkfile.Item) error {
 		}
 	}
 	o, err := in.predictOutcome(it.Link)
-	d, created, updated := in.result.Differences, in.result.Created, in.result.Updated
+	d := in.result.Differences
+	created := in.result.Created
+	updated := in.result.Updated
 	in.count(it.Link, it, o)
 	// The counts grow only once per link, even if several lines have its key.
 	switch {

@@ -132,7 +132,9 @@ func (r *replacer) dryRun() error {
 	}
 	r.recordResult(d.ReplaceResult)
 	listed := r.result.Differences
-	listed.Created, listed.Updated, listed.Deleted = api.NamesOf(d.CreatedKeys), api.NamesOf(d.UpdatedKeys), api.NamesOf(d.DeletedKeys)
+	listed.Created = api.NamesOf(d.CreatedKeys)
+	listed.Updated = api.NamesOf(d.UpdatedKeys)
+	listed.Deleted = api.NamesOf(d.DeletedKeys)
 	r.simulateSettings()
 	return nil
 }

@@ -50,7 +50,9 @@ func (in *Importer) reportDuplicate(it linkfile.Item, line uint32, same bool) {
 	}
 	in.duplicateRows.Times++
 	if in.duplicateRows.Times == 1 {
-		in.duplicateRows.Line, in.duplicateRows.Slug, in.duplicateRows.Notice = it.Line, api.Clip(it.Slug), fmt.Sprintf("the same row is also on line %d, and counts once", line)
+		in.duplicateRows.Line = it.Line
+		in.duplicateRows.Slug = api.Clip(it.Slug)
+		in.duplicateRows.Notice = fmt.Sprintf("the same row is also on line %d, and counts once", line)
 	}
 }
 
@@ -136,7 +138,11 @@ func (t *tally) hashKey(k link.Key) uint64 {
 // hashContent returns a hash of the fields of l that a client can set.
 func (t *tally) hashContent(l *link.Link) uint64 {
 	bare := *l
-	bare.CreatedAt, bare.UpdatedAt, bare.Revision, bare.Number, bare.Change = time.Time{}, time.Time{}, 0, 0, 0
+	bare.CreatedAt = time.Time{}
+	bare.UpdatedAt = time.Time{}
+	bare.Revision = 0
+	bare.Number = 0
+	bare.Change = 0
 	t.buf = bare.AppendBinary(t.buf[:0])
 	return maphash.Bytes(t.seed, t.buf)
 }

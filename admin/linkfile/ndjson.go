@@ -37,7 +37,9 @@ func newNDJSONDecoder(o Options, t *entry.Text) entry.Decoder {
 	r := &ndjsonDecoder{Text: t, o: o, multiline: isMultiline(head), keepFuncs: keepFuncCache{o: o}}
 	if savedPage.Match(head) {
 		front, _, _ := bytes.Cut(head, []byte("["))
-		r.multiline, r.inPage, r.Line = true, true, r.Line+bytes.Count(front, []byte("\n"))
+		r.multiline = true
+		r.inPage = true
+		r.Line = r.Line + bytes.Count(front, []byte("\n"))
 		_, _ = t.Discard(len(front)) // can't fail after Peek
 	}
 	return r
@@ -192,7 +194,10 @@ func isMultiline(head []byte) bool {
 // starts. It skips an object longer than [entry.MaxLine] and returns [entry.ErrLongLine].
 func (r *ndjsonDecoder) readObject(buf []byte) (object []byte, line int, err error) {
 	buf = buf[:0]
-	depth, quoted, escaped, long := 0, false, false, false
+	depth := 0
+	quoted := false
+	escaped := false
+	long := false
 	for {
 		c, err := r.ReadByte()
 		switch {

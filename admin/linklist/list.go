@@ -180,7 +180,9 @@ func (c *candidates) offer(p *position, encoded []byte) {
 	if len(c.heap) < c.limit {
 		heap.Push(&c.heap, &candidate{position{p.time, bytes.Clone(p.key)}, bytes.Clone(encoded)})
 	} else if last := c.heap[0]; p.compare(&last.position) < 0 {
-		last.time, last.key, last.encoded = p.time, append(last.key[:0], p.key...), append(last.encoded[:0], encoded...)
+		last.time = p.time
+		last.key = append(last.key[:0], p.key...)
+		last.encoded = append(last.encoded[:0], encoded...)
 		heap.Fix(&c.heap, 0)
 	}
 }

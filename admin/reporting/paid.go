@@ -94,7 +94,10 @@ func (c *Coordinator) linkNamer() func(number uint64) string {
 // cost. It runs another report to find them.
 func (c *Coordinator) addCostParameters(t *paidTraffic, plan *costPlan, report *api.Report) error {
 	search, campaign := *c, dimension.UTMCampaign.Name()
-	search.q.by, search.q.timeDim, search.q.linkDim, search.q.clickDim = []string{"link", campaign}, "", "link", campaign
+	search.q.by = []string{"link", campaign}
+	search.q.timeDim = ""
+	search.q.linkDim = "link"
+	search.q.clickDim = campaign
 	responses, err := search.broadcast(plan, reportTimeout, func(ctx context.Context, dataset string, e Engine) (any, error) {
 		return search.runLocal(ctx, dataset, e, plan)
 	})

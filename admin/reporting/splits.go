@@ -83,7 +83,9 @@ func compareVariants(l *link.Link, counts map[int]api.VariantResult, complete bo
 	result := api.SplitResult{Link: linkLabel(l), Test: "binomial-bonferroni"}
 	for i, variant := range l.Split {
 		v := counts[l.VariantID(i)]
-		v.ID, v.Name, v.Removed = l.VariantID(i), variant.Name, false
+		v.ID = l.VariantID(i)
+		v.Name = variant.Name
+		v.Removed = false
 		counts[v.ID] = v
 	}
 	var compared []api.VariantResult

@@ -176,7 +176,10 @@ func (s *Service) create(owner Owner, scope, device string, expires time.Time) (
 		}
 	}
 	t, secret := api.NewToken()
-	t.Name, t.Scopes, t.Note, t.ExpiresAt = string(owner), []string{scope}, device, expires
+	t.Name = string(owner)
+	t.Scopes = []string{scope}
+	t.Note = device
+	t.ExpiresAt = expires
 	// The context of a request has an author, which would put the write into the history. Writes have their own timeout.
 	index, err = s.Store.CreateToken(context.Background(), t)
 	return secret, index, err

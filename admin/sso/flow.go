@@ -48,7 +48,10 @@ func (s *Service) begin(ctx context.Context, c *client, a attempt) (location, co
 	if err != nil {
 		return "", "", err
 	}
-	a.State, a.Nonce, a.Verifier, a.Expires = rand.Text(), rand.Text(), oauth2.GenerateVerifier(), s.opts.Now().Add(AttemptLifetime)
+	a.State = rand.Text()
+	a.Nonce = rand.Text()
+	a.Verifier = oauth2.GenerateVerifier()
+	a.Expires = s.opts.Now().Add(AttemptLifetime)
 	cookie, err = c.seal(attemptKind, a)
 	return c.oauth(p, a.WithoutGroups).AuthCodeURL(a.State, oidc.Nonce(a.Nonce), oauth2.S256ChallengeOption(a.Verifier)), cookie, err
 }

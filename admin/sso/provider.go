@@ -85,7 +85,10 @@ func (s *Service) provider(ctx context.Context, issuer string) (*oidc.Provider, 
 	if err != nil {
 		lifetime, err = failureLifetime, fmt.Errorf("%w: the configuration of %s can't be loaded: %s", ErrUnavailable, issuer, brief(err))
 	}
-	d.issuer, d.until, d.provider, d.err = issuer, s.opts.Now().Add(lifetime), p, err
+	d.issuer = issuer
+	d.until = s.opts.Now().Add(lifetime)
+	d.provider = p
+	d.err = err
 	return p, err
 }
 

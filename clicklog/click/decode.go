@@ -21,7 +21,9 @@ func (c *Click) Decode(b []byte) error {
 	if int(kind) >= len(kindNames) || int(verdict) >= len(verdictNames) {
 		return corrupt("kind %d, verdict %d", kind, verdict)
 	}
-	c.Time, c.Kind, c.Verdict = at, kind, verdict
+	c.Time = at
+	c.Kind = kind
+	c.Verdict = verdict
 	c.Status = int(binary.LittleEndian.Uint16(b[bitmapAt+6:]))
 
 	d := decoder{rest: b[clickSize:], has: has}

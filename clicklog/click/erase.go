@@ -171,7 +171,9 @@ func (k KeptParameters) filter(query []byte) (kept []byte) {
 // Erased returns o without its language, its referrer and all query parameters other than the kept
 // ones.
 func (o Origin) Erased(keep KeptParameters) Origin {
-	o.Language, o.Referrer, o.Query = nil, nil, keep.filter(o.Query)
+	o.Language = nil
+	o.Referrer = nil
+	o.Query = keep.filter(o.Query)
 	return o
 }
 

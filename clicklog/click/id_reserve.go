@@ -75,7 +75,9 @@ func (g *IDs) Reserve(now time.Time) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := g.series.Load()
-	at, last, limit := TickOf(now), s.last.Load(), s.limit.Load()
+	at := TickOf(now)
+	last := s.last.Load()
+	limit := s.limit.Load()
 	taken, next := g.saved.extend(at, true)
 	if corrected := taken.To < last && taken.From < at+SkipMargin && last <= limit; !corrected {
 		if at = max(at, last); limit > at+reserveTicks/2 {

@@ -155,7 +155,9 @@ func (e *Engine) fromParts(ctx context.Context, q Query, s *snapshot) (*Result, 
 		return nil, err
 	}
 	result := r.result()
-	result.Sample, result.From, result.Gaps = max(q.Sample, 1), s.from, r.gaps
+	result.Sample = max(q.Sample, 1)
+	result.From = s.from
+	result.Gaps = r.gaps
 	for i, name := range s.parts {
 		if i > 0 && name.Gap > 0 {
 			result.addGap(q, gapBetween(s.parts[i-1], name))

@@ -103,12 +103,17 @@ func remapColumn(replaced map[*columns.Column]*columns.Column, c *columns.Column
 // the columns of p. remap also adds the computed partner columns to replaced.
 func (s *scanPlan) remap(p *columns.Part, replaced map[*columns.Column]*columns.Column) *scanPlan {
 	o := *s
-	o.Part, o.rows, o.filters, o.partners = p, p.Rows, slices.Clone(s.filters), nil
+	o.Part = p
+	o.rows = p.Rows
+	o.filters = slices.Clone(s.filters)
+	o.partners = nil
 	for _, f := range s.partners {
 		other := f.remap(replaced)
 		o.partners, replaced[f.column] = append(o.partners, other), other.column
 	}
-	o.value, o.slot, o.link = remapColumn(replaced, s.value), remapColumn(replaced, s.slot), remapColumn(replaced, s.link)
+	o.value = remapColumn(replaced, s.value)
+	o.slot = remapColumn(replaced, s.slot)
+	o.link = remapColumn(replaced, s.link)
 	for i := range o.filters {
 		o.filters[i] = remapColumn(replaced, o.filters[i])
 	}
@@ -147,7 +152,9 @@ func (m *costMatcher) partition(p *partitions) {
 // remap returns a copy of m that reads the columns of a grouped part.
 func (m *costMatcher) remap(replaced map[*columns.Column]*columns.Column) *costMatcher {
 	o := *m
-	o.slots, o.codes, o.tries = remapColumn(replaced, m.slots), remapColumn(replaced, m.codes), nil
+	o.slots = remapColumn(replaced, m.slots)
+	o.codes = remapColumn(replaced, m.codes)
+	o.tries = nil
 	for _, t := range m.tries {
 		other := &costTrie{costs: t.costs}
 		for _, level := range t.levels {

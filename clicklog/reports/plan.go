@@ -159,7 +159,9 @@ func (s *scanPlan) rowKeyOf(key int64) rowKey {
 	step, label := int64(0), int64(0)
 	// Skip the slow divisions in the common case of the first step and label.
 	if values, steps := int64(len(s.values)), int64(len(s.steps)); key >= values {
-		key, step, label = key%values, key/values%steps, key/values/steps
+		step = key / values % steps
+		label = key / values / steps
+		key = key % values
 	}
 	value, name := s.values[key], s.labels[label]
 	k := rowKey{label: JoinLabel(value, name), step: s.steps[step]}
@@ -224,7 +226,9 @@ func (s *scanPlan) scan(fn func(block)) {
 	}
 	for row := 0; row < s.rows; row += blockRows {
 		n := min(blockRows, s.rows-row)
-		base, sums, groups := base[:n], sums[:n], groups[:n]
+		base := base[:n]
+		sums := sums[:n]
+		groups := groups[:n]
 		clear(base)
 		if s.value != nil {
 			s.value.Fill(ids[:n], row)

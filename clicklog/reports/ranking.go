@@ -108,7 +108,9 @@ func (r *report) startRanking() {
 func (r *report) selectRows() {
 	r.startRanking()
 	r.selected = r.ranking.largest(2 * MaxRows)
-	r.ranking, r.registry, r.total = nil, newRowRegistry(), rowTally{}
+	r.ranking = nil
+	r.registry = newRowRegistry()
+	r.total = rowTally{}
 }
 
 // truncate keeps the largest rows, up to limit, and merges the rest into one Other row per time
@@ -144,7 +146,9 @@ func (r *report) truncate(limit int) {
 // in no particular order. It is faster than sorting the whole list.
 func quickselect[T any](list []T, n int, compare func(a, b T) int) {
 	for from, to := 0, len(list)-1; from < to; {
-		pivot, i, j := list[from+(to-from)/2], from, to
+		pivot := list[from+(to-from)/2]
+		i := from
+		j := to
 		for i <= j {
 			for compare(list[i], pivot) < 0 {
 				i++

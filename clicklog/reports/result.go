@@ -96,7 +96,9 @@ func (row *resultRow) encode() {
 		return
 	}
 	t.visitorSet.MoveTo(&t.Visitors)
-	row.decoded, row.Tally, row.Paid = nil, t.Append(nil), t.paid
+	row.decoded = nil
+	row.Tally = t.Append(nil)
+	row.Paid = t.paid
 	if t.cost.Sign() != 0 {
 		row.Cost = t.cost.String()
 	}

@@ -66,7 +66,11 @@ func OpenWriter(dir string, durable clicklog.Offset, parameters func() []string)
 
 // SkipTo makes w continue at offset next, without marking the records before it as missing. It must
 // be called before w receives any records.
-func (w *Writer) SkipTo(next clicklog.Offset) { w.state.From, w.state.Next, w.gap = next, next, false }
+func (w *Writer) SkipTo(next clicklog.Offset) {
+	w.state.From = next
+	w.state.Next = next
+	w.gap = false
+}
 
 // State returns the writer's position in the log and the state of the column file that it is
 // filling.
@@ -126,8 +130,15 @@ func (w *Writer) Add(e *stats.Entry) {
 func (w *Writer) addConversion(e *stats.Entry) {
 	c, body := &click.Click{Time: e.Time, Variant: -1}, []byte{unknownClick}
 	if o := e.Conversion.Origin; o != nil {
-		c.Country, c.Variant, c.Query, body[0] = o.Country, o.Variant, o.Query, knownClick
-		c.Device, c.OS, c.Browser, c.Language, c.Referrer = o.Device, o.OS, o.Browser, o.Language, o.Referrer
+		c.Country = o.Country
+		c.Variant = o.Variant
+		c.Query = o.Query
+		body[0] = knownClick
+		c.Device = o.Device
+		c.OS = o.OS
+		c.Browser = o.Browser
+		c.Language = o.Language
+		c.Referrer = o.Referrer
 		if o.Short {
 			body[0] = shortClick
 		}

@@ -25,7 +25,9 @@ func (s *Shipper) setPaused(paused bool) error {
 		return fmt.Errorf("sink %s: %w", s.o.Name, ErrStopped)
 	}
 	changed := s.paused != paused
-	s.paused, s.dirty, s.retryNow = paused, true, !paused
+	s.paused = paused
+	s.dirty = true
+	s.retryNow = !paused
 	s.wake()
 	s.mu.Unlock()
 	if changed {

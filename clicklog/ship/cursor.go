@@ -258,7 +258,9 @@ func (s *Shipper) save() error {
 	s.mu.Lock()
 	pos, paused := s.pos, s.paused
 	pos.marks = slices.Clone(pos.marks)
-	s.dirty, s.saveNow, s.savedAt = false, false, s.o.Now()
+	s.dirty = false
+	s.saveNow = false
+	s.savedAt = s.o.Now()
 	s.mu.Unlock()
 
 	b, err := encodeCursor(s.o.Name, s.o.Log.ID(), s.o.Sink.String(), s.o.Type, paused, &pos)

@@ -108,11 +108,15 @@ func (l *loop) beginStep(ctx context.Context) (context.Context, context.CancelFu
 	}
 	l.wake = cancel
 	if l.retryNow {
-		l.retryNow, l.notBefore, l.unwritten = false, time.Time{}, outcome{}
+		l.retryNow = false
+		l.notBefore = time.Time{}
+		l.unwritten = outcome{}
 	}
 	if l.batchEpoch != l.epoch {
 		l.batchEpoch = l.epoch
-		l.batch, l.buffered, l.unwritten = clicklog.Batch{}, bufferedRange{}, outcome{}
+		l.batch = clicklog.Batch{}
+		l.buffered = bufferedRange{}
+		l.unwritten = outcome{}
 		l.seek(l.pos.next)
 	}
 	// Seeking closes a deleted segment, which would otherwise keep using disk space.
@@ -226,7 +230,9 @@ type Batcher interface {
 func (o *Options) applyBatchLimits() {
 	if b, ok := o.Sink.(Batcher); ok {
 		records, bytes, age := b.BatchLimits()
-		o.MaxRecords, o.MaxBytes, o.MaxAge = positiveOr(records, o.MaxRecords), positiveOr(bytes, o.MaxBytes), positiveOr(age, o.MaxAge)
+		o.MaxRecords = positiveOr(records, o.MaxRecords)
+		o.MaxBytes = positiveOr(bytes, o.MaxBytes)
+		o.MaxAge = positiveOr(age, o.MaxAge)
 	}
 }
 

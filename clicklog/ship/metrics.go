@@ -80,11 +80,17 @@ func (s *Shipper) Collect(ch chan<- prometheus.Metric) {
 	for _, c := range s.metrics.collectors() {
 		c.Collect(ch)
 	}
-	counts, start, gaps := s.o.Log.Ledger(), logStart(s.o.Log), s.o.Log.GapRecords()
+	counts := s.o.Log.Ledger()
+	start := logStart(s.o.Log)
+	gaps := s.o.Log.GapRecords()
 	s.mu.Lock()
 	st := statusOf(&s.pos, s.o.Type, s.buffered, start, counts, gaps)
 	gone, _ := s.buffered.missed(boundary{s.pos.next, s.pos.clicks}, start)
-	letters, dropped, lag, up, fault := s.pos.deadRecords(), s.dropped+gone, s.lagLocked(), 1.0, 0.0
+	letters := s.pos.deadRecords()
+	dropped := s.dropped + gone
+	lag := s.lagLocked()
+	up := 1.0
+	fault := 0.0
 	if s.outage.failures > 0 {
 		up = 0
 	}

@@ -154,7 +154,11 @@ func (p *position) rewind(to clicklog.Offset, before uint64) {
 			kept = append(kept, m.slice(m.From, to-1))
 		}
 	}
-	p.marks, p.next, p.clicks, p.known, p.sent = kept, to, before, true, nil
+	p.marks = kept
+	p.next = to
+	p.clicks = before
+	p.known = true
+	p.sent = nil
 	if to < p.start {
 		p.start, p.skipped = to, before
 	}

@@ -52,7 +52,9 @@ func outcomeOf(b clicklog.Batch, err error) outcome {
 // stopAt truncates o just before the record o.dead[i]. That record and all later records then count
 // as undelivered, with err as the reason.
 func (o *outcome) stopAt(i int, err error) {
-	o.settled, o.dead, o.err = o.dead[i].Offset-1, o.dead[:i], err
+	o.settled = o.dead[i].Offset - 1
+	o.dead = o.dead[:i]
+	o.err = err
 }
 
 // deliver sends the records of b that match the sink's type and are new to it. The others count as
@@ -184,7 +186,9 @@ func (l *loop) advance(out outcome) (moved bool) {
 		}
 		l.dropped += lost - min(lost, uint64(missing)) // Records with a dead letter aren't lost.
 		l.pos.advance(rest[0], isDead, letters[:missing]...)
-		rest, letters, moved = rest[1:], letters[missing:], true
+		rest = rest[1:]
+		letters = letters[missing:]
+		moved = true
 	}
 	l.dirty = l.dirty || moved
 	l.batch.Records, l.buffered = rest, rangeOf(rest)

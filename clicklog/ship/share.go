@@ -24,7 +24,10 @@ func (s *Shipper) Next() clicklog.Offset {
 // the sink.
 func (s *Shipper) Share(dir string, log *clicklog.Log, start clicklog.Offset, logger *slog.Logger) (*Shipper, error) {
 	o := s.o
-	o.Dir, o.Log, o.Sink, o.Logger = dir, log, sharedSink{s}, logger
+	o.Dir = dir
+	o.Log = log
+	o.Sink = sharedSink{s}
+	o.Logger = logger
 	o.NewReader = func(from clicklog.Offset) Reader { return log.NewReader(from) }
 	o.Hold = nil
 	o.start = min(max(start, 1), log.Durable()+1)

@@ -30,7 +30,9 @@ func (s *Shipper) Status(c clicklog.Counts) clicklog.SinkStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st := statusOf(&s.pos, s.o.Type, s.buffered, start, c, gaps)
-	st.Name, st.URL, st.State = s.o.Name, s.o.Sink.String(), s.stateLocked()
+	st.Name = s.o.Name
+	st.URL = s.o.Sink.String()
+	st.State = s.stateLocked()
 	st.LagSeconds = s.lagLocked()
 	if t := s.outage; !t.lastErrorAt.IsZero() {
 		st.LastError, st.LastErrorAt = t.lastError, &t.lastErrorAt
@@ -55,7 +57,11 @@ func statusOf(p *position, t Type, buffered bufferedRange, start boundary, c cli
 	if t == Conversions {
 		a = clickTotals{dead: a.dead, skipped: c.Logged - a.dead}
 	}
-	st.Acked, st.Dead, st.Waiting, st.Dropped, st.Skipped = a.acked, a.dead, a.waiting, a.dropped, a.skipped
+	st.Acked = a.acked
+	st.Dead = a.dead
+	st.Waiting = a.waiting
+	st.Dropped = a.dropped
+	st.Skipped = a.skipped
 	return st
 }
 
@@ -116,7 +122,9 @@ func DetachedSinks(log Log, r Reader, dir string, configured []string, counts cl
 			p = newPosition(start.offset)
 		}
 		st := statusOf(&p, c.Type, bufferedRange{}, start, counts, gaps)
-		st.Name, st.URL, st.State = name, c.URL, Detached
+		st.Name = name
+		st.URL = c.URL
+		st.State = Detached
 		if st.Waiting > 0 {
 			lag, failed := lagOf(r, p.next, log.Durable()+1)
 			st.LagSeconds, err = lag, cmp.Or(err, failed)

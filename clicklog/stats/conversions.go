@@ -14,7 +14,9 @@ type Conversions struct {
 
 // Subtract subtracts o from c.
 func (c *Conversions) Subtract(o Conversions) {
-	c.Leads, c.Sales, c.Rejected = c.Leads-o.Leads, c.Sales-o.Sales, c.Rejected-o.Rejected
+	c.Leads = c.Leads - o.Leads
+	c.Sales = c.Sales - o.Sales
+	c.Rejected = c.Rejected - o.Rejected
 	for currency, amount := range o.Revenue {
 		c.Revenue[currency] = c.Revenue[currency].Sub(amount)
 	}
@@ -36,7 +38,10 @@ func (t *Tally) HasConversions() bool {
 
 // SetConversions replaces the conversions in t with c.
 func (t *Tally) SetConversions(c Conversions) {
-	t.Counts[Leads], t.Counts[Sales], t.Counts[Rejected], t.Counts[otherStatus] = c.Leads, c.Sales, c.Rejected, 0
+	t.Counts[Leads] = c.Leads
+	t.Counts[Sales] = c.Sales
+	t.Counts[Rejected] = c.Rejected
+	t.Counts[otherStatus] = 0
 	t.revenue = nil
 	for currency, value := range c.Revenue {
 		t.revenue.add(&amount{currency, value})

@@ -222,7 +222,9 @@ func (c *Counter) Collect(ch chan<- prometheus.Metric) {
 		m.Collect(ch)
 	}
 	c.DB.mu.Lock()
-	next, up, f := c.DB.pending.cursor.next, 1.0, c.DB.file
+	next := c.DB.pending.cursor.next
+	up := 1.0
+	f := c.DB.file
 	if c.DB.saveErr != nil {
 		up = 0
 	}

@@ -85,7 +85,10 @@ func (db *DB) load() error {
 	if db.file != nil {
 		go db.file.close() // It waits for the queries that still read the file.
 	}
-	db.file, db.pending, db.recent, db.saveErr = f, p, recentClicks{}, nil
+	db.file = f
+	db.pending = p
+	db.recent = recentClicks{}
+	db.saveErr = nil
 	if at.next > 1 {
 		db.recent.from = o.Now()
 	}
@@ -246,7 +249,9 @@ func (db *DB) save() {
 	if db.saveErr != nil {
 		db.o.Logger.Info("saving stats works again")
 	}
-	db.pending, db.saveErr, db.failures = newPending(at), nil, 0
+	db.pending = newPending(at)
+	db.saveErr = nil
+	db.failures = 0
 }
 
 // saveFailed records a failed save and schedules the retry.

@@ -31,7 +31,9 @@ type Entry struct {
 
 // Decode decodes r into e. If the record is damaged or has an unknown type, e.Valid is false.
 func (e *Entry) Decode(r clicklog.Record) {
-	e.Offset, e.Type, e.Link = r.Offset, click.RecordType(r.Payload), 0
+	e.Offset = r.Offset
+	e.Type = click.RecordType(r.Payload)
+	e.Link = 0
 	e.Time, _ = click.RecordTime(r.Payload)
 	var err error
 	switch e.Type {

@@ -90,7 +90,9 @@ func (s *saver) openDay(f keyKind, d day) error {
 	if err != nil {
 		return fmt.Errorf("make bucket of a day: %w", err)
 	}
-	s.bucket, s.kind, s.day = b, f, d
+	s.bucket = b
+	s.kind = f
+	s.day = d
 	return nil
 }
 

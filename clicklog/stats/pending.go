@@ -49,7 +49,9 @@ func (p *pending) add(e *Entry) {
 	}
 	switch {
 	case c.first == 0:
-		c.first, c.firstHour, c.lastHour = e.Offset, h, h
+		c.first = e.Offset
+		c.firstHour = h
+		c.lastHour = h
 	case e.Offset > c.next:
 		p.skipped += uint64(e.Offset - c.next)
 		p.markLost(c.lastHour, h)

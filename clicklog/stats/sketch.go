@@ -129,7 +129,9 @@ func (s *Sketch) Merge(o *Sketch) {
 		return
 	case s.registers == nil:
 		coupons = s.coupons
-		s.coupons, s.sorted, s.registers = nil, 0, slices.Clone(o.registers)
+		s.coupons = nil
+		s.sorted = 0
+		s.registers = slices.Clone(o.registers)
 	case o.registers != nil:
 		for i, r := range o.registers {
 			s.registers[i] = max(s.registers[i], r)

@@ -51,7 +51,9 @@ func (f *mappedFile) checkPage(p []byte, id uint64, depth int) error {
 	if len(p) < headerSize {
 		return fmt.Errorf("%w: page %d has a bucket that is cut off", ErrDamaged, id)
 	}
-	kind, count, elements := order.Uint16(p[8:]), int(order.Uint16(p[10:])), p[headerSize:]
+	kind := order.Uint16(p[8:])
+	count := int(order.Uint16(p[10:]))
+	elements := p[headerSize:]
 	// first is the offset of the first record. It is 0 in an empty page, because bbolt zeroes new
 	// pages.
 	first := 0

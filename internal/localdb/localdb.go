@@ -106,7 +106,9 @@ func (db *DB) transact(write bool, fn func(*bbolt.Tx) error) error {
 	if write {
 		run = db.bolt.Update
 	}
-	id, returned, committed := 0, false, db.committed.Load()
+	id := 0
+	returned := false
+	committed := db.committed.Load()
 	err := boltcheck.Guard(func() error {
 		err := db.checkFile(write)
 		if err == nil {

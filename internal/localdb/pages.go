@@ -186,7 +186,9 @@ func (w *walker) walk(id uint64, p, first []byte, depth int) (err error) {
 	for i := range count {
 		at := headerSize + i*elementSize
 		field := func(n int) uint64 { return uint64(native.Uint32(p[at+4*n:])) }
-		start, keySize, valueSize := uint64(at)+field(1), field(2), field(3)
+		start := uint64(at) + field(1)
+		keySize := field(2)
+		valueSize := field(3)
 		if kind == branchPage {
 			start, keySize, valueSize = uint64(at)+field(0), field(1), 0
 		}

@@ -151,7 +151,9 @@ func (a *Amount) parseNumber(s string) bool {
 		if strings.IndexByte(a.whole, mark) < at {
 			a.Decimal = OtherMark(mark) // a repeated mark separates thousands
 		} else {
-			a.whole, a.fraction, a.Decimal = a.whole[:at], a.whole[at+1:], mark
+			a.fraction = a.whole[at+1:]
+			a.whole = a.whole[:at]
+			a.Decimal = mark
 			if !ascii.IsDigits(a.fraction) {
 				return false
 			}

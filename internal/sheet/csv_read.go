@@ -81,7 +81,9 @@ func (r *CSVReader) scanUnquoted(c *Record) bool {
 
 // scan reads one row byte by byte, handling quotes.
 func (r *CSVReader) scan(c *Record) error {
-	state, first, firstLine := atStart, true, r.text.Line
+	state := atStart
+	first := true
+	firstLine := r.text.Line
 	for {
 		b, err := r.text.ReadByte()
 		if errors.Is(err, io.EOF) {

@@ -87,7 +87,10 @@ func (t *Table) FindHeader(match HeaderFunc) error {
 				continue
 			}
 			c, complete := newCandidate(row.record, match)
-			c.Line, c.Titles, c.sheet, c.skip = row.line, titles, sheet, i+1
+			c.Line = row.line
+			c.Titles = titles
+			c.sheet = sheet
+			c.skip = i + 1
 			if data == nil && c.hasValues && c.known < 2 && len(c.Names) > 1 {
 				data = c
 			}
@@ -169,7 +172,9 @@ func (t *Table) useHeader(h Header) error {
 
 // useNoHeader makes the row h the first row of a table that has no header row.
 func (t *Table) useNoHeader(h Header) error {
-	h.Unnamed, h.skip, h.hash = true, h.skip-1, 0
+	h.Unnamed = true
+	h.skip = h.skip - 1
+	h.hash = 0
 	if err := t.useHeader(h); err != nil {
 		return err
 	}

@@ -188,7 +188,9 @@ func (t *Table) Next() (*Row, error) {
 		return nil, err
 	}
 	r := &t.row
-	r.Line, r.Hash, r.Err = line, hash, cmp.Or(c.Check(), c.CheckWidth(len(r.Cells)))
+	r.Line = line
+	r.Hash = hash
+	r.Err = cmp.Or(c.Check(), c.CheckWidth(len(r.Cells)))
 	clear(r.Cells)
 	for i := range min(c.Len(), len(r.Cells)) {
 		c.LoadCell(&r.Cells[i], i, nil)

@@ -83,7 +83,9 @@ func parseNumberFormat(code string) *numberFormat {
 	f := &numberFormat{}
 	var template, literal strings.Builder
 	localCurrency := ""
-	hasDigits, hasPoint, isQuantity := false, false, false
+	hasDigits := false
+	hasPoint := false
+	isQuantity := false
 	for _, token := range formatToken.FindAllString(code, -1) {
 		text := ""
 		switch c := token[0]; {
@@ -107,7 +109,9 @@ func parseNumberFormat(code string) *numberFormat {
 			}
 			continue
 		case c == '.' || c == ',' || c == '%' || c == '@':
-			isQuantity, hasPoint, f.percent = true, hasPoint || c == '.', f.percent || c == '%'
+			isQuantity = true
+			hasPoint = hasPoint || c == '.'
+			f.percent = f.percent || c == '%'
 			continue
 		case c == '"':
 			text = strings.Trim(token, `"`)

@@ -57,7 +57,9 @@ const (
 // read reads the cell whose start tag s has just read. Unless the tag specifies a column, the cell
 // follows the previous one.
 func (c *rawCell) read(s *xmlScanner) error {
-	c.column, c.style, c.kind = c.column+1, 0, storedNumber
+	c.column = c.column + 1
+	c.style = 0
+	c.kind = storedNumber
 	for name, value, rest := nextAttribute(s.attrs); name != nil; name, value, rest = nextAttribute(rest) {
 		switch string(name) {
 		case "r":
@@ -242,7 +244,9 @@ func (x *xlsxReader) finishRow() error {
 }
 
 func (x *xlsxReader) applyHyperlinks() (err error) {
-	at, c, list := &x.cursor, &x.record, x.layout.hyperlinks
+	at := &x.cursor
+	c := &x.record
+	list := x.layout.hyperlinks
 	for ; at.nextHyperlink < len(list) && int(list[at.nextHyperlink].top) <= at.row; at.nextHyperlink++ {
 		h := &list[at.nextHyperlink]
 		for i := int(h.left); i <= int(h.right) && i < len(at.columns); i++ {
@@ -265,7 +269,9 @@ func (x *xlsxReader) applyHyperlinks() (err error) {
 
 // fillMerged repeats the value of a merged range in each of its rows, in its first column.
 func (x *xlsxReader) fillMerged() {
-	at, c, list := &x.cursor, &x.record, x.layout.merges
+	at := &x.cursor
+	c := &x.record
+	list := x.layout.merges
 	from := &at.unmerged
 	*from, *c = *c, *from
 	c.reset()
@@ -282,7 +288,9 @@ func (x *xlsxReader) fillMerged() {
 	for ; at.nextMerge < len(list) && int(list[at.nextMerge].top) <= at.row; at.nextMerge++ {
 		if m, i := list[at.nextMerge], int(list[at.nextMerge].left); int(m.top) == at.row && i < c.Len() {
 			column := &at.columns[i]
-			column.mergedUntil, column.text, column.properties = int(m.bottom), c.cell(i), c.properties[i]
+			column.mergedUntil = int(m.bottom)
+			column.text = c.cell(i)
+			column.properties = c.properties[i]
 			column.properties.Merged = true
 		}
 	}

@@ -153,7 +153,9 @@ func (c *cellContent) read(s *xmlScanner, name string) error {
 		case (s.is("v") || s.is("t")) && !phonetic:
 			into, c.hasValue = &c.value, true
 		case s.is("f"):
-			into, c.hasFormula, c.sharedAs = &c.formula, true, s.attribute("si")
+			into = &c.formula
+			c.hasFormula = true
+			c.sharedAs = s.attribute("si")
 		}
 	}
 }

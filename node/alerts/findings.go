@@ -79,7 +79,9 @@ func summarize(c *Condition, alerts []api.Alert) []api.Alert {
 // finding completes a, and judges it by its age.
 func (c *Condition) finding(a api.Alert, now time.Time) finding {
 	age := max(0, now.Sub(a.Since))
-	a.Title, a.Severity, a.Since = c.Title, c.Severity, a.Since.UTC().Truncate(time.Second)
+	a.Title = c.Title
+	a.Severity = c.Severity
+	a.Since = a.Since.UTC().Truncate(time.Second)
 	a.Message, a.Action = excerpt.Clip(a.Message, maxMessage), excerpt.Clip(cmp.Or(a.Action, c.Action), maxAction)
 	a.Pending = age < c.For && c.Timing != Immediate
 	f := finding{Alert: a, Listed: !a.Pending || c.Timing == Early, Due: age >= cmp.Or(c.NotifyAfter, c.For)}

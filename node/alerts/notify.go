@@ -98,7 +98,9 @@ func (m *Monitor) notify(ctx context.Context) {
 	findings := m.findings(&c) // All nodes track the problems' ages, to be ready to take over.
 	url, format, err := m.webhook()
 	if err != nil || !m.isSender(&c) {
-		m.absentSince, m.failures, m.retryAt = nil, 0, time.Time{}
+		m.absentSince = nil
+		m.failures = 0
+		m.retryAt = time.Time{}
 		if errors.Is(err, errNoWebhook) {
 			m.mu.Lock()
 			clear(m.journal)
@@ -131,7 +133,9 @@ func (m *Monitor) notify(ctx context.Context) {
 	if refusal, ok := errors.AsType[*webhook.StatusError](err); ok {
 		delay = max(delay, min(refusal.RetryAfter, time.Hour))
 	}
-	m.failures, m.retryAt, m.failedURL = m.failures+1, time.Now().Add(delay), encryptedURL
+	m.failures = m.failures + 1
+	m.retryAt = time.Now().Add(delay)
+	m.failedURL = encryptedURL
 }
 
 // isSender reports whether this node outranks all reachable members that can post. A node that is

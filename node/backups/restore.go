@@ -60,7 +60,9 @@ func (u *unpacker) unpack(r io.Reader) (*Unpacked, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.StateHash, out.Missing, u.references = hex.EncodeToString(hash.Sum(nil)), m.Missing, m.chunks()
+	out.StateHash = hex.EncodeToString(hash.Sum(nil))
+	out.Missing = m.Missing
+	u.references = m.chunks()
 	for i, d := range m.Datasets {
 		dir := filepath.Join(u.dir, "dataset-"+strconv.Itoa(i))
 		if err := durable.MakeDir(dir); err != nil {

@@ -174,7 +174,10 @@ func (m *Manager) register(ctx context.Context, a *account, authority *link.ACME
 		return err
 	}
 	registered := *a
-	registered.URL, registered.Contact, registered.ExternalKeyID, registered.Failure = string(m.client.KID), authority.Contact, external, nil
+	registered.URL = string(m.client.KID)
+	registered.Contact = authority.Contact
+	registered.ExternalKeyID = external
+	registered.Failure = nil
 	m.clientID = string(registered.Key) + registered.URL
 	_, err = m.save(ctx, accountRecord, a.revision, &registered)
 	return err

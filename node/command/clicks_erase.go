@@ -42,7 +42,9 @@ if a node hasn't erased the clicks yet, or has files that may still contain some
 			if len(in.ClickIDs)+len(in.Visitors)+len(in.AddressKeys) == 0 {
 				return usage.Errorf("%s: want --click-id, --visitor or --ip-key", cmd.CommandPath())
 			}
-			in.ClickIDs, in.Visitors, in.AddressKeys = append([]string{}, in.ClickIDs...), append([]string{}, in.Visitors...), append([]string{}, in.AddressKeys...)
+			in.ClickIDs = append([]string{}, in.ClickIDs...)
+			in.Visitors = append([]string{}, in.Visitors...)
+			in.AddressKeys = append([]string{}, in.AddressKeys...)
 			if in.Since, err = parseSinceFlag(since); err != nil {
 				return err
 			}

@@ -73,7 +73,9 @@ func (i *importer) expand(includer *nginx.Root, root string) error {
 	if err = errors.Join(err, i.file.Close()); err != nil {
 		return errors.Join(err, dst.Close())
 	}
-	i.file.ReadCloser, i.file.Size, i.expanded = dst, size, &expandedConfig{expanded, root}
+	i.file.ReadCloser = dst
+	i.file.Size = size
+	i.expanded = &expandedConfig{expanded, root}
 	return nil
 }
 

@@ -145,7 +145,9 @@ func printReport(cmd *cobra.Command, answer []byte, asJSON bool) error {
 // measureColumns returns the headers of the columns for commissions, ratios and coupons that apply to a
 // report with the given total, and a function that formats a row's cells. Each cell starts with a tab.
 func measureColumns(total *api.ReportCounts) (headers string, cells func(*api.ReportCounts) string) {
-	commission, converted, coupons := len(total.Commission) > 0, total.Conversions > 0, total.CouponConversions != 0
+	commission := len(total.Commission) > 0
+	converted := total.Conversions > 0
+	coupons := total.CouponConversions != 0
 	net, spent := commission && total.NetProfit != nil, len(total.Cost) > 0 || commission && total.Cost != nil
 	headers = choose(commission, "\tCOMMISSION", "") + choose(net, "\tNET PROFIT", "") + choose(converted, "\tRATE\tEPC", "") + choose(spent, "\tCOST/SALE\tROI", "") +
 		choose(coupons, "\tBY COUPON", "")

@@ -58,7 +58,10 @@ question, and without any input, the current setting stays.`,
 			if s.host, err = parseSetupHost(args[0]); err != nil {
 				return err
 			}
-			s.cmd, s.client, s.answers, s.out = cmd, c, bufio.NewReader(cmd.InOrStdin()), cmd.ErrOrStderr()
+			s.cmd = cmd
+			s.client = c
+			s.answers = bufio.NewReader(cmd.InOrStdin())
+			s.out = cmd.ErrOrStderr()
 			return s.run(cmd.Context(), network)
 		}),
 	}

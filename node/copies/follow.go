@@ -104,7 +104,10 @@ func (w *worker) requestPull(donor string, req request) (*http.Response, error) 
 		return nil, err
 	}
 	tip, _ := w.source.Log.Tip() // without a fingerprint, the owner still compares the rest
-	req.Dataset, req.Log, req.Next, req.Fingerprint = w.id, tip.Log, tip.Offset+1, tip.Fingerprint
+	req.Dataset = w.id
+	req.Log = tip.Log
+	req.Next = tip.Offset + 1
+	req.Fingerprint = tip.Fingerprint
 	resp, err := w.m.call(w.m.ctx, donor, pullPath, req, pullTimeout)
 	if err == nil && resp.Header.Get(aheadHeader) != "" {
 		return nil, errors.Join(errAhead, resp.Body.Close())
@@ -127,7 +130,9 @@ func (w *worker) checkNotAhead(d datasets.Dataset, donor string) error {
 
 // pullDue reports whether it is time for the next pull.
 func (w *worker) pullDue(d datasets.Dataset) bool {
-	interval, p, h := pullInterval, w.state.Load(), w.health.Load()
+	interval := pullInterval
+	p := w.state.Load()
+	h := w.health.Load()
 	if !d.Live() && d.Holder == w.m.o.NodeID && h.current && h.err == nil && p.firstUnshipped() > p.Last {
 		interval = finishedPullInterval
 	}

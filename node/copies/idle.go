@@ -39,7 +39,9 @@ func (w *worker) closeIfIdle(d datasets.Dataset) {
 	}
 	defer w.mu.Unlock()
 	w.closeLocked()
-	w.idle, w.idleRevision, w.decompressor = make(chan struct{}), d.Revision, newDecompressor()
+	w.idle = make(chan struct{})
+	w.idleRevision = d.Revision
+	w.decompressor = newDecompressor()
 }
 
 // staysIdle reports whether the dataset is closed and has no reason to be opened.

@@ -319,7 +319,9 @@ func (m *Manager) Datasets() []datasets.Dataset {
 	}
 	for _, node := range m.o.Store.RemovedNodes() {
 		d := m.unregistered(node)
-		d.Owner, d.Lost, d.Until = "", true, time.Now().UTC().Truncate(time.Second)
+		d.Owner = ""
+		d.Lost = true
+		d.Until = time.Now().UTC().Truncate(time.Second)
 		add(d)
 	}
 	return all

@@ -112,7 +112,9 @@ func (p *placement) plan(d datasets.Dataset) datasets.Dataset {
 			*node = ""
 		}
 	}
-	owner, holder, next := p.member(d.Owner), p.member(d.Holder), p.member(d.NextHolder)
+	owner := p.member(d.Owner)
+	holder := p.member(d.Holder)
+	next := p.member(d.NextHolder)
 	switch {
 	case d.Owner == "":
 	case slices.Contains(p.removed, d.Owner):
@@ -123,7 +125,9 @@ func (p *placement) plan(d datasets.Dataset) datasets.Dataset {
 	case owner.id == "":
 		// The owner's removal is not committed yet. Its copy is about to be needed.
 	case !d.Live() && d.Until.Before(p.expireAt):
-		d.Owner, d.Holder, d.NextHolder = "", "", ""
+		d.Owner = ""
+		d.Holder = ""
+		d.NextHolder = ""
 	case !p.enabled && !owner.leaving:
 		if !owner.unreachable { // otherwise the copy may be all that is left
 			d.Holder, d.NextHolder = "", ""
@@ -142,7 +146,10 @@ func (p *placement) plan(d datasets.Dataset) datasets.Dataset {
 
 // lose returns d, marked as lost at the given time.
 func lose(d datasets.Dataset, now time.Time) datasets.Dataset {
-	d.Owner, d.Holder, d.NextHolder, d.Lost = "", "", "", true
+	d.Owner = ""
+	d.Holder = ""
+	d.NextHolder = ""
+	d.Lost = true
 	if d.Live() {
 		d.Until = ceilSecond(now)
 	}

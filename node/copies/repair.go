@@ -83,7 +83,9 @@ func (m *Manager) repair(id string, s *source, in *inspection, again bool) {
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.losses, in.donors, in.unrepaired = losses, donors, err
+	in.losses = losses
+	in.donors = donors
+	in.unrepaired = err
 }
 
 // repairComponents repairs each component of s that has losses, and returns the first failure.

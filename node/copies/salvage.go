@@ -107,6 +107,9 @@ func (w *worker) handIn(d datasets.Dataset, state copyState) (keep bool, err err
 	}
 	w.logger.Info("handing in click data that the cluster lacks")
 	// A previous owner keeps its data, and only has to copy the rest.
-	d.Owner, d.Holder, d.NextHolder, d.Lost = w.m.o.NodeID, d.Owner, "", false
+	d.Holder = d.Owner
+	d.Owner = w.m.o.NodeID
+	d.NextHolder = ""
+	d.Lost = false
 	return true, w.putWithTip(d)
 }

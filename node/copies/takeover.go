@@ -57,7 +57,9 @@ func (w *worker) takeOver(d datasets.Dataset) error {
 	if d.Live() {
 		d = w.m.finish(d, w.state.Load().progress)
 	}
-	d.Owner, d.Holder, d.NextHolder = w.m.o.NodeID, "", ""
+	d.Owner = w.m.o.NodeID
+	d.Holder = ""
+	d.NextHolder = ""
 	return w.putWithTip(d)
 }
 
@@ -138,7 +140,11 @@ func (w *worker) maintain(d datasets.Dataset) error {
 				p.Last+1-next, d.Node, name, w.m.o.NodeID, d.Until.Add(missingSinkTimeout).Format(time.DateOnly)))
 		}
 	}
-	w.update(func(h *workerHealth) { h.current, h.unshipped, h.warnings = true, unshipped, warnings })
+	w.update(func(h *workerHealth) {
+		h.current = true
+		h.unshipped = unshipped
+		h.warnings = warnings
+	})
 	return w.setProgress(p, false)
 }
 

@@ -123,7 +123,10 @@ func (in *inspection) due(rested bool) (step, repair bool) {
 	}
 	step = wanted > in.finished || rested && time.Now().After(in.nextPass)
 	if step && (in.begun == in.finished || in.begun < wanted) {
-		in.begun, in.component, in.position, in.failure = in.begun+1, 0, 0, nil
+		in.begun = in.begun + 1
+		in.component = 0
+		in.position = 0
+		in.failure = nil
 	}
 	return step, in.unrepaired != nil && time.Now().After(in.retryAt)
 }
@@ -150,7 +153,9 @@ func (m *Manager) finishPass(id string, in *inspection) {
 	m.metrics.verifications.Inc()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.finished, in.unreadable, in.nextPass = in.begun, in.failure, time.Now().Add(cmp.Or(m.o.VerifyInterval, interval))
+	in.finished = in.begun
+	in.unreadable = in.failure
+	in.nextPass = time.Now().Add(cmp.Or(m.o.VerifyInterval, interval))
 	for _, r := range in.requests {
 		switch {
 		case r.pass > in.finished || !r.expires.IsZero():

@@ -197,7 +197,10 @@ func (w *worker) openLocked(d datasets.Dataset) error {
 	if err != nil {
 		return err
 	}
-	w.saved, w.savedAt, w.needsSeed, w.sealed = state, time.Now(), false, false
+	w.saved = state
+	w.savedAt = time.Now()
+	w.needsSeed = false
+	w.sealed = false
 	w.state.Store(&state)
 	w.closeCopy, w.source = closeCopy, &source{Data: data, progress: func(context.Context, bool) progress {
 		p := w.state.Load().progress

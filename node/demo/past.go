@@ -132,7 +132,9 @@ func (p *past) writeClicks(ctx context.Context, end time.Time) (err error) {
 		l := current[v.slug]
 		c := v.click(l, p.ids.Append(nil, p.until, l.Number), p.until)
 		if p.rand.IntN(40) == 0 {
-			c.Verdict, c.Score, c.Reasons = click.Invalid, 90, []string{"rate_ip", "datacenter"}
+			c.Verdict = click.Invalid
+			c.Score = 90
+			c.Reasons = []string{"rate_ip", "datacenter"}
 		} else {
 			p.validClicks++
 			if p.rand.Float64() < buyerShare {

@@ -88,7 +88,10 @@ func (s *sale) txID() string { return fmt.Sprint("A-", s.number) }
 
 // webhook returns the signed event in which Shopify would report s.
 func (s *sale) webhook() (header http.Header, body string) {
-	topic, status, codes, refunds := "orders/paid", "paid", "", ""
+	topic := "orders/paid"
+	status := "paid"
+	codes := ""
+	refunds := ""
 	if s.coupon != "" {
 		codes = fmt.Sprintf(`{"code":%q}`, s.coupon)
 	}

@@ -63,7 +63,9 @@ func (s *Service) carryOut(ctx context.Context, o *erasures.Order, p *erasures.P
 	}}
 	if o.Stage == erasures.Erasing && p.Round > 0 {
 		// Only the click IDs are new. Their times limit the search.
-		r.subject.Visitors, r.subject.AddressKeys, r.left = nil, nil, slices.Clone(p.Left)
+		r.subject.Visitors = nil
+		r.subject.AddressKeys = nil
+		r.left = slices.Clone(p.Left)
 	}
 	if err := r.run(ctx, clicks); err != nil {
 		return err
@@ -72,7 +74,10 @@ func (s *Service) carryOut(ctx context.Context, o *erasures.Order, p *erasures.P
 	if err != nil {
 		return err
 	}
-	p.Round, p.Left, p.Sinks, p.Unmatched = o.Round, r.left, r.sinks, unmatched
+	p.Round = o.Round
+	p.Left = r.left
+	p.Sinks = r.sinks
+	p.Unmatched = unmatched
 	return nil
 }
 

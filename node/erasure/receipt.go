@@ -94,12 +94,17 @@ func (s *Service) receipt(o *erasures.Order) (api.EraseReceipt, error) {
 // describe returns the receipt of o. members holds the IDs of the current members.
 func describe(o *erasures.Order, clicks []erasures.Click, members []string) api.EraseReceipt {
 	r := api.NewEraseReceipt(o.Created)
-	r.ID, r.By, r.Due, r.State = o.ID, o.By, new(o.Created.Add(Deadline)), api.ErasureErased
+	r.ID = o.ID
+	r.By = o.By
+	r.Due = new(o.Created.Add(Deadline))
+	r.State = api.ErasureErased
 	switch o.Stage {
 	case erasures.Erasing:
 		r.State = api.ErasurePending
 	case erasures.Complete:
-		r.State, r.Completed, members = api.ErasureComplete, &o.Completed, nil
+		r.State = api.ErasureComplete
+		r.Completed = &o.Completed
+		members = nil
 	}
 	for _, node := range members {
 		task := api.ErasureTask{Node: node, Task: api.TaskPurge, Problem: o.Nodes[node].Problem}
@@ -132,7 +137,11 @@ func describe(o *erasures.Order, clicks []erasures.Click, members []string) api.
 }
 
 func setCounts(r *api.EraseResult, c erasures.Counts) {
-	r.Clicks, r.Conversions, r.DeadLetters, r.Postbacks, r.Copied = c.Clicks, c.Conversions, c.DeadLetters, c.Postbacks, c.Copied
+	r.Clicks = c.Clicks
+	r.Conversions = c.Conversions
+	r.DeadLetters = c.DeadLetters
+	r.Postbacks = c.Postbacks
+	r.Copied = c.Copied
 }
 
 // Warning returns a message for the operator if an order has missed its deadline, and otherwise "".

@@ -69,7 +69,9 @@ func Run(ctx context.Context) {
 // the OS.
 func (t *tuner) sample() {
 	metrics.Read(t.samples)
-	allocated, live, free := t.samples[0].Value.Uint64(), t.samples[1].Value.Uint64(), t.samples[2].Value.Uint64()
+	allocated := t.samples[0].Value.Uint64()
+	live := t.samples[1].Value.Uint64()
+	free := t.samples[2].Value.Uint64()
 	delta := allocated - t.lastAllocated
 	t.lastAllocated = allocated
 	percent := int(min(maxGOGC, max(minGOGC, garbageTarget*100/max(live, 1))))

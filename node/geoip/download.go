@@ -128,7 +128,10 @@ func (m *Manager) update(ctx context.Context, settings *link.GeoIP) *record {
 	}
 	r.Failures, r.Error = 0, ""
 	if hash != "" {
-		r.Hash, r.Version, r.Provider, r.Downloaded = hash, version, settings.Provider, r.Checked
+		r.Hash = hash
+		r.Version = version
+		r.Provider = settings.Provider
+		r.Downloaded = r.Checked
 		m.opts.Logger.Info("country database downloaded", "provider", settings.Provider, "sha256", hash)
 	}
 	return &r

@@ -151,7 +151,9 @@ func (m *Manager) step(ctx context.Context) {
 		if ctx.Err() != nil || m.save(ctx, m.unsaved) != nil {
 			return
 		}
-		m.unsaved, m.missingSince, m.nextCopy = nil, time.Time{}, time.Time{}
+		m.unsaved = nil
+		m.missingSince = time.Time{}
+		m.nextCopy = time.Time{}
 	}
 	if hash := m.record().Hash; hash != "" && hash != m.current && !m.opts.Now().Before(m.nextCopy) {
 		m.adopt(ctx, hash)
@@ -163,7 +165,10 @@ func (m *Manager) turnOff(ctx context.Context, leader bool) {
 	if m.sourceInUse() == sourceDownload {
 		m.useBundled()
 	}
-	m.current, m.unsaved, m.missingSince, m.nextCopy = "", nil, time.Time{}, time.Time{}
+	m.current = ""
+	m.unsaved = nil
+	m.missingSince = time.Time{}
+	m.nextCopy = time.Time{}
 	m.setCopyError("")
 	if _, exists := m.opts.Store.EncryptedRecords()[recordName]; exists && leader {
 		_ = m.save(ctx, nil) // the next step tries again

@@ -47,7 +47,9 @@ func (m *Manager) setCopyError(text string) {
 func (m *Manager) Status() api.GeoIP {
 	out, r := api.GeoIP{Source: m.sourceInUse(), Fields: []string{}}, m.record()
 	if info, ok := m.opts.Databases.Places(); ok {
-		out.Name, out.BuiltAt, out.Fields = info.Type, info.Built, info.Fields()
+		out.Name = info.Type
+		out.BuiltAt = info.Built
+		out.Fields = info.Fields()
 		switch kind := strings.ToLower(info.Type); {
 		case strings.Contains(kind, "geolite2"):
 			out.Credit = &creditMaxMind

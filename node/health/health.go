@@ -119,7 +119,9 @@ func (w *Watcher) record(m raftstore.Member, status peer.Status, err error, star
 	now := time.Now()
 	s.err = err
 	if err == nil {
-		s.status, s.lastResponse, s.skew = status, now, minSkew(status.Time, start, now)
+		s.status = status
+		s.lastResponse = now
+		s.skew = minSkew(status.Time, start, now)
 		if status.Raft.Leader != "" {
 			s.lastLeader = now
 		}
@@ -228,7 +230,9 @@ func (w *Watcher) describeAll(members []raftstore.Member, local raftstore.Status
 			continue
 		}
 		self := *s
-		self.status.Raft, self.status.Version, self.lastResponse = local, w.options.Version, time.Now()
+		self.status.Raft = local
+		self.status.Version = w.options.Version
+		self.lastResponse = time.Now()
 		nodes = append(nodes, w.describe(m, &self, max(maxCommit, indexToReach(local))))
 	}
 	// A former leader may still claim the role: its last response is old, or its disk has failed.

@@ -172,7 +172,9 @@ func classifyError(err error, host string) probeResult {
 		return f
 	}
 	if u, err := url.Parse(urlErr.URL); err == nil && !strings.EqualFold(u.Host, host) { // the error occurred after a redirect
-		f.reason, f.hostDown, f.responded = "leads to "+u.Host+": "+f.reason, false, true
+		f.reason = "leads to " + u.Host + ": " + f.reason
+		f.hostDown = false
+		f.responded = true
 	}
 	return f
 }

@@ -68,7 +68,9 @@ func (c *Collection[T]) Apply(w Write[T], tx *module.Tx, at module.Stamp) (modul
 	var before *T
 	var revision uint64
 	if old != nil {
-		before, revision, next.Created = &old.Value, old.Revision, old.Created
+		before = &old.Value
+		revision = old.Revision
+		next.Created = old.Created
 	}
 	switch {
 	case old == nil && w.Value == nil && w.Precondition == module.Precondition{}:

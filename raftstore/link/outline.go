@@ -38,8 +38,15 @@ func (o *Outline) Read(b []byte) error {
 	if _, err := lastFieldOf(b); err != nil {
 		return err
 	}
-	o.Domain, o.Slug, o.Match, o.note, o.CreatedAt, o.encoded = anyDomain, nil, Exact, nil, zeroTime, b
-	o.Tags, o.targets, o.routing = o.Tags[:0], o.targets[:0], o.routing[:0]
+	o.Domain = anyDomain
+	o.Slug = nil
+	o.Match = Exact
+	o.note = nil
+	o.CreatedAt = zeroTime
+	o.encoded = b
+	o.Tags = o.Tags[:0]
+	o.targets = o.targets[:0]
+	o.routing = o.routing[:0]
 	var updated int64
 	for rest := b[1:]; len(rest) > 0; {
 		id := rest[0] // All field numbers take one byte.

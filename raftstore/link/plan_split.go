@@ -25,7 +25,9 @@ func weightedVariant(b []byte, random, total uint64) (int, Program) {
 // wins. As a result, each variant's share is proportional to its weight, and changing one weight
 // doesn't affect the other scores.
 func rendezvous(b []byte, seed uint64) (int, Program) {
-	best, bestWeight, bestLog := -1, uint64(1), uint64(0)
+	best := -1
+	bestWeight := uint64(1)
+	bestLog := uint64(0)
 	var bestTarget Program
 	for len(b) > 0 {
 		var weight, id uint64
@@ -38,7 +40,10 @@ func rendezvous(b []byte, seed uint64) (int, Program) {
 		}
 		log := negLog2(mix(seed + (id+1)*0x9e3779b97f4a7c15))
 		if best < 0 || lessRatio(log, weight, bestLog, bestWeight) {
-			best, bestWeight, bestLog, bestTarget = int(id), weight, log, target
+			best = int(id)
+			bestWeight = weight
+			bestLog = log
+			bestTarget = target
 		}
 	}
 	return best, bestTarget

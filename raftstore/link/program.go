@@ -113,7 +113,9 @@ func (p Program) next() (in instr, rest Program, ok bool) {
 	if len(p) == 0 {
 		return in, nil, false
 	}
-	in.op, in.raw, in.inQuery = op(p[0]&^(rawFlag|queryFlag)), p[0]&rawFlag != 0, p[0]&queryFlag != 0
+	in.op = op(p[0] &^ (rawFlag | queryFlag))
+	in.raw = p[0]&rawFlag != 0
+	in.inQuery = p[0]&queryFlag != 0
 	p = p[1:]
 	switch in.op {
 	case opLiteral, opParam, opCapture:

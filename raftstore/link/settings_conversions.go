@@ -169,7 +169,9 @@ func (c *Conversions) canonicalize() error {
 	if err != nil {
 		return err
 	}
-	c.AllowedSources, c.DefaultCurrency, c.ExchangeRates = sources, currency, rates
+	c.AllowedSources = sources
+	c.DefaultCurrency = currency
+	c.ExchangeRates = rates
 	return nil
 }
 

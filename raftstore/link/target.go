@@ -176,9 +176,13 @@ func checkAuthority(authority string) (string, error) {
 	if strings.Contains(authority, "@") {
 		return "", fmt.Errorf("has a user or password in %s; leave out what is before the @", quote(authority))
 	}
-	host, port, hasPort := authority, "", false
+	host := authority
+	port := ""
+	hasPort := false
 	if i := strings.LastIndexByte(authority, ':'); i > strings.LastIndexByte(authority, ']') {
-		host, port, hasPort = authority[:i], authority[i+1:], true
+		host = authority[:i]
+		port = authority[i+1:]
+		hasPort = true
 	}
 	if hasPort {
 		if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || !ascii.IsDigits(port) {

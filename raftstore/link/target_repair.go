@@ -216,7 +216,9 @@ func withScheme(t string) string {
 		if !ok || !isHTTP(inner) {
 			return t
 		}
-		t, scheme, rest = rest, inner, after
+		t = rest
+		scheme = inner
+		rest = after
 	}
 	if bare := strings.TrimPrefix(t, "//"); LooksLikeHost(bare[:hostEnd(bare)]) {
 		return "https://" + bare

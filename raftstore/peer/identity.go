@@ -202,7 +202,9 @@ func (id *Identity) decode(text []byte) error {
 	if !clusterPattern.MatchString(f.Cluster) || raftstore.CheckNodeID(f.Node) != nil {
 		return fmt.Errorf("cluster_id %q or node_id %q is not one that turnout writes", f.Cluster, f.Node)
 	}
-	id.cluster, id.node, id.seeds = f.Cluster, f.Node, f.Members
+	id.cluster = f.Cluster
+	id.node = f.Node
+	id.seeds = f.Members
 	return nil
 }
 

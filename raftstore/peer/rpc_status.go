@@ -83,7 +83,9 @@ func (n *Network) Earliest() time.Time {
 	if !n.hasStore() {
 		return n.options.Now()
 	}
-	minSkew, measured, otherVoters := time.Duration(0), false, false
+	minSkew := time.Duration(0)
+	measured := false
+	otherVoters := false
 	for _, m := range n.store().Members() {
 		if skew, ok := n.clockSkews.Load(m.ID); ok {
 			minSkew, measured = min(minSkew, skew.(time.Duration)), true

@@ -115,9 +115,14 @@ func (t *Table) SetDomain(host string, s *link.DomainSettings) {
 	}
 	d := t.ensureDomain(host)
 	v := *d.state.Load()
-	v.settings, v.hasSettings, v.target, v.secure = link.DomainSettings{}, s != nil, nil, nil
+	v.settings = link.DomainSettings{}
+	v.hasSettings = s != nil
+	v.target = nil
+	v.secure = nil
 	if s != nil {
-		v.settings, v.target, v.secure = *s, compileDefault(s.DefaultTarget), httpsSettings(s)
+		v.settings = *s
+		v.target = compileDefault(s.DefaultTarget)
+		v.secure = httpsSettings(s)
 	}
 	if d.isWildcard() {
 		if d.state.Load().secure != nil {

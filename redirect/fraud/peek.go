@@ -28,7 +28,9 @@ func (e *Engine) Peek(v *Visit, candidate *policy.Fraud, hideBans bool, j *Judge
 	if candidate != nil {
 		active := *p
 		p = compile(candidate, p.index, p)
-		p.rate, p.agents, p.sources = active.rate, active.agents, active.sources
+		p.rate = active.rate
+		p.agents = active.agents
+		p.sources = active.sources
 	}
 	var r evaluation
 	if p.policy.Enabled {
@@ -47,7 +49,9 @@ func (e *Engine) Peek(v *Visit, candidate *policy.Fraud, hideBans bool, j *Judge
 		f := Finding{Signal: c.String(), Triggered: r.triggered.Has(c), Points: s.Points}
 		if s.Over > 0 {
 			count, over := int(r.counts[c]), s.Over
-			f.Count, f.Over, f.Window = &count, &over, s.Within.String()
+			f.Count = &count
+			f.Over = &over
+			f.Window = s.Within.String()
 		}
 		findings = append(findings, f)
 	}

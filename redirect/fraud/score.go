@@ -22,7 +22,9 @@ func (p *program) score(triggered Set, crowd bool) int {
 	if crowd {
 		shared = crowdSignals
 	}
-	others, sharedSum, sharedMax := 0, 0, 0
+	others := 0
+	sharedSum := 0
+	sharedMax := 0
 	for c := range triggered.all() {
 		if points := p.policy.Signals[c].Points; shared.Has(c) {
 			sharedSum, sharedMax = sharedSum+points, max(sharedMax, points)
@@ -35,7 +37,9 @@ func (p *program) score(triggered Set, crowd bool) int {
 
 // fillJudgement sets j to the score, verdict and action that result from r.
 func (p *program) fillJudgement(r *evaluation, j *Judgement) {
-	j.Score, j.Verdict, j.Banned = 0, click.Valid, false
+	j.Score = 0
+	j.Verdict = click.Valid
+	j.Banned = false
 	j.Action, j.Target = policy.Flag, nil
 	n := 0
 	if r.triggered != 0 {
@@ -49,7 +53,9 @@ func (p *program) fillJudgement(r *evaluation, j *Judgement) {
 	j.Banned = r.triggered.Has(policy.Banned)
 	switch {
 	case j.Score >= p.policy.Invalid:
-		j.Verdict, j.Action, j.Target = click.Invalid, p.policy.Action, p.target
+		j.Verdict = click.Invalid
+		j.Action = p.policy.Action
+		j.Target = p.target
 	case j.Score >= p.policy.Suspect:
 		j.Verdict = click.Suspect
 	}

@@ -156,7 +156,10 @@ func findPair(l *line, tag uint64, epoch uint32) (head, bitmapWord *atomic.Uint6
 			age = (epoch - uint32(w>>epochShift)) & epochMask
 		}
 		if head == nil || age > oldest {
-			head, bitmapWord, word, oldest = &l[i], &l[i+1], w, age
+			head = &l[i]
+			bitmapWord = &l[i+1]
+			word = w
+			oldest = age
 		}
 	}
 	return head, bitmapWord, word

@@ -139,7 +139,9 @@ func victim(l *line, epoch uint32) (slot *atomic.Uint64, word uint64) {
 			return &l[i], 0
 		}
 		if age := (epoch - uint32(w>>epochShift)) & epochMask; slot == nil || age > oldest {
-			slot, word, oldest = &l[i], w, age
+			slot = &l[i]
+			word = w
+			oldest = age
 		}
 	}
 	return slot, word

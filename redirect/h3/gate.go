@@ -173,7 +173,9 @@ func (g *gate) admitNext() {
 	case g.unclaimed <- struct{}{}:
 	default:
 	}
-	g.released, g.starting, g.lastAdmission = a.packets, true, now
+	g.released = a.packets
+	g.starting = true
+	g.lastAdmission = now
 	g.polled = false
 	a.packets, a.admitted = nil, true
 }
@@ -224,7 +226,9 @@ func (g *gate) hold(id []byte, p packet) bool {
 	if a == nil {
 		now := time.Now()
 		if len(g.attempts) >= maxRemembered || now.Sub(g.rotated) > rememberFor {
-			g.attempts, g.older, g.rotated = make(map[string]*attempt), g.attempts, now
+			g.older = g.attempts
+			g.attempts = make(map[string]*attempt)
+			g.rotated = now
 		}
 		a = &attempt{arrived: now}
 		g.attempts[string(id)] = a
@@ -243,7 +247,9 @@ func (g *gate) hold(id []byte, p packet) bool {
 }
 
 func (p packet) copyTo(m *ipv4.Message) {
-	m.N, m.NN, m.Addr = copy(m.Buffers[0], p.data), copy(m.OOB, p.oob), p.addr
+	m.N = copy(m.Buffers[0], p.data)
+	m.NN = copy(m.OOB, p.oob)
+	m.Addr = p.addr
 }
 
 // attemptID returns the destination connection ID of a well-formed Initial packet that may open a

@@ -100,7 +100,9 @@ func (m *Monitor) start() {
 	}
 	for _, p := range m.ports {
 		rejected := p.last.rejected // keep the rejection that may have caused this call
-		p.last, p.capacity, p.surplusTicks = p.sample(), 0, 0
+		p.last = p.sample()
+		p.capacity = 0
+		p.surplusTicks = 0
 		p.last.rejected = rejected
 	}
 	m.wg.Go(m.run)
@@ -139,7 +141,10 @@ func (m *Monitor) step(now time.Time, elapsed, cpu time.Duration) bool {
 	}
 	if lost > 0 {
 		if now.Sub(m.lastLoss) > reportFor {
-			m.served, m.lost, m.cpuSeconds, m.seconds = 0, 0, 0, 0
+			m.served = 0
+			m.lost = 0
+			m.cpuSeconds = 0
+			m.seconds = 0
 			m.logger.Warn("the node is overloaded and is turning visitors away")
 		}
 		m.lastLoss = now

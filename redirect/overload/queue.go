@@ -69,7 +69,9 @@ func (q *Queue[T]) Pop(now time.Time, reject func(T)) (v T, ok bool) {
 	// After the filter is removed, the dropped visitors all retry at once. Clear the overloaded
 	// state, so that the queue serves this burst instead of rejecting it.
 	if n := q.port.recoveries.Load(); n != q.recoveries {
-		q.recoveries, q.lanes[0].lastExpiry, q.lanes[1].lastExpiry = n, time.Time{}, time.Time{}
+		q.recoveries = n
+		q.lanes[0].lastExpiry = time.Time{}
+		q.lanes[1].lastExpiry = time.Time{}
 	}
 	for i := range q.lanes {
 		for l := &q.lanes[i]; l.oldestExpired(now); {

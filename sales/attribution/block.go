@@ -56,7 +56,10 @@ func (b *originBuffer) encodeBlocks(put func(first uint64, raw []byte) error) er
 		if err := put(first, raw); err != nil {
 			return err
 		}
-		agents, deltas, shorts, next = agents[:0], deltas[:0], shorts[:0], 0
+		agents = agents[:0]
+		deltas = deltas[:0]
+		shorts = shorts[:0]
+		next = 0
 		clear(blockIndex)
 	}
 	return nil
@@ -116,7 +119,9 @@ func decodePlainBlock(tick uint64, raw []byte, isWanted func(uint64) bool, origi
 // decodeSplitBlock is like decodePlainBlock for the split layout.
 func decodeSplitBlock(tick uint64, raw []byte, isWanted func(uint64) bool, origins map[uint64][]byte) error {
 	d := record.Decode(raw)
-	agentList, deltas, shorts := record.Decode(d.Bytes("agents")), record.Decode(d.Bytes("ticks")), record.Decode(d.Bytes("origins"))
+	agentList := record.Decode(d.Bytes("agents"))
+	deltas := record.Decode(d.Bytes("ticks"))
+	shorts := record.Decode(d.Bytes("origins"))
 	var agents [][]byte
 	for len(agentList.Rest()) > 0 {
 		agents = append(agents, agentList.Bytes("agent"))

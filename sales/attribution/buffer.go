@@ -91,7 +91,10 @@ func (b *originBuffer) short(e entry) []byte { return b.shorts[e.start:e.end:e.e
 
 // reset empties the buffer but keeps its memory for reuse.
 func (b *originBuffer) reset() {
-	b.entries, b.shorts, b.agents, b.agentBytes = b.entries[:0], b.shorts[:0], b.agents[:0], 0
+	b.entries = b.entries[:0]
+	b.shorts = b.shorts[:0]
+	b.agents = b.agents[:0]
+	b.agentBytes = 0
 	clear(b.agentIndex)
 }
 

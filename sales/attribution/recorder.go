@@ -182,7 +182,9 @@ func (r *Recorder) load() error {
 	if err != nil {
 		return err
 	}
-	lostBefore, retained, end := f.lostBefore, r.opts.Log.Retained(), r.opts.Log.Durable()+1
+	lostBefore := f.lostBefore
+	retained := r.opts.Log.Retained()
+	end := r.opts.Log.Durable() + 1
 	// The log of a restored backup is empty, and may start a moment after the file was copied.
 	if next < retained && (next == 1 && r.opts.Existed || next > 1 && retained < end) {
 		_, first, err := r.opts.Log.ReplayStart()
@@ -198,7 +200,10 @@ func (r *Recorder) load() error {
 	}
 	// The saved offset is past the end of the log if the log was replaced or restored from an older
 	// copy.
-	r.file, r.lostBefore, r.savedEnd, r.flushingEnd = f, lostBefore, min(next, end), 0
+	r.file = f
+	r.lostBefore = lostBefore
+	r.savedEnd = min(next, end)
+	r.flushingEnd = 0
 	r.active.reset()
 	r.flushing.reset()
 	// Records that the log no longer has will never arrive.
@@ -272,7 +277,10 @@ func (r *Recorder) save() error {
 	if r.flushingEnd <= r.savedEnd {
 		r.active, r.flushing, r.flushingEnd = r.flushing, r.active, r.next
 	}
-	f, flushing, end, lostBefore := r.file, r.flushing, r.flushingEnd, r.lostBefore
+	f := r.file
+	flushing := r.flushing
+	end := r.flushingEnd
+	lostBefore := r.lostBefore
 	r.mu.Unlock()
 	if f == nil || end <= r.savedEnd {
 		return nil

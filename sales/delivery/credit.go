@@ -18,7 +18,9 @@ func (s *Sender) sendAsBooked(ctx context.Context, name string, p partners.Partn
 	}
 	if e != nil && e.Assigned && !selectsClick(&p, e, b.Origin) { // The click may be another partner's.
 		b = new(*b)
-		b.Origin, b.Domain, b.Slug = nil, "", ""
+		b.Origin = nil
+		b.Domain = ""
+		b.Slug = ""
 	}
 	return s.send(ctx, new(p.AsBooked(name, e, &b.Pending)), b)
 }

@@ -139,13 +139,20 @@ func (s *Sender) newRequest(ctx context.Context, p *partners.Partner, b *partner
 	values := macroValues(p, b, id)
 	target := u.Expand(values)
 	base, payload, _ := strings.Cut(target, "?")
-	method, body, contentType := http.MethodGet, io.Reader(nil), ""
+	method := http.MethodGet
+	body := io.Reader(nil)
+	contentType := ""
 	switch {
 	case p.Body != "":
 		payload = p.Body.Expand(values)
-		method, body, contentType = http.MethodPost, strings.NewReader(payload), "application/json"
+		method = http.MethodPost
+		body = strings.NewReader(payload)
+		contentType = "application/json"
 	case p.Method == http.MethodPost:
-		method, target, body, contentType = http.MethodPost, base, strings.NewReader(payload), "application/x-www-form-urlencoded"
+		method = http.MethodPost
+		target = base
+		body = strings.NewReader(payload)
+		contentType = "application/x-www-form-urlencoded"
 	}
 	r, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {

@@ -319,7 +319,9 @@ func (h *Handler) annotate(c *conversions.Conversion, number uint64, binding *ra
 		return maybeStale(forbidden("token", "%v", err))
 	}
 	if l != nil {
-		c.Domain, c.Slug, c.Tags = l.Domain, l.Slug, l.Tags
+		c.Domain = l.Domain
+		c.Slug = l.Slug
+		c.Tags = l.Tags
 	}
 	if past, err := h.pastOf(number, c.Clicked); err != nil {
 		return fmt.Errorf("find link %d as it was at the click: %w", number, err)
@@ -328,6 +330,8 @@ func (h *Handler) annotate(c *conversions.Conversion, number uint64, binding *ra
 	}
 	var j fraud.Judgement
 	h.score(c.Reported.Sub(c.Clicked), &j)
-	c.Verdict, c.Score, c.Reasons = uint8(j.Verdict), uint8(j.Score), slices.Clone(j.Reasons)
+	c.Verdict = uint8(j.Verdict)
+	c.Score = uint8(j.Score)
+	c.Reasons = slices.Clone(j.Reasons)
 	return nil
 }

@@ -40,10 +40,18 @@ func (h *Handler) bookByHand(ctx context.Context, m api.ManualConversion) (err e
 	if err != nil {
 		return err
 	}
-	c.Status, c.Payout, c.Currency = m.Status, m.Payout, m.Currency
-	c.Source, c.Author, c.Reason, c.DefaultCurrency = conversions.SourceManual, m.Author, m.Reason, false
+	c.Status = m.Status
+	c.Payout = m.Payout
+	c.Currency = m.Currency
+	c.Source = conversions.SourceManual
+	c.Author = m.Author
+	c.Reason = m.Reason
+	c.DefaultCurrency = false
 	if m.Refund != "" {
-		c.Status, c.Payout, c.Refund, c.RefundID = conversions.Rejected, m.Refund, true, m.RefundID
+		c.Status = conversions.Rejected
+		c.Payout = m.Refund
+		c.Refund = true
+		c.RefundID = m.RefundID
 	}
 	result, err := h.convert(ctx, *c)
 	switch {
@@ -67,7 +75,10 @@ func (h *Handler) correctionOf(e *conversions.Entry) (*conversions.Conversion, e
 	err := h.annotate(c, e.Link, nil, nil)
 	c.Reported = h.now()
 	if conversions.IsCouponID(e.ClickID) {
-		c.Verdict, c.Score, c.Reasons = 0, 0, nil // There is no click to judge.
+		// There is no click to judge.
+		c.Verdict = 0
+		c.Score = 0
+		c.Reasons = nil
 	}
 	return c, err
 }

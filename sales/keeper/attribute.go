@@ -157,7 +157,9 @@ func (k *Keeper) lookup(rules *credit.Rules, u conversions.Unattributed, found a
 	case !v.Retry && (v.Partner == "" || late):
 		var owner string
 		if owner, err = k.Partners.CouponOwner(u.Order.Coupon, u.Time()); owner != "" {
-			v.Partner, v.ByCoupon, v.Doubts = owner, true, v.Doubts&^conversions.LatePartner
+			v.Partner = owner
+			v.ByCoupon = true
+			v.Doubts = v.Doubts &^ conversions.LatePartner
 		}
 	}
 	return v, err

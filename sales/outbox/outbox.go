@@ -324,7 +324,9 @@ func newRecord(p *conversions.Pending) *click.Conversion {
 		Verdict:    click.Verdict(p.Verdict), Score: int(p.Score), Reasons: p.Reasons,
 	}
 	if prev := p.Previous; prev != nil {
-		c.PreviousStatus, c.PreviousPayout, c.PreviousCurrency = prev.Status.String(), string(prev.Payout), prev.Currency
+		c.PreviousStatus = prev.Status.String()
+		c.PreviousPayout = string(prev.Payout)
+		c.PreviousCurrency = prev.Currency
 	}
 	c.ID = click.ConversionID(c)
 	return c

@@ -68,7 +68,9 @@ func (s *segmentLog) rotate(day string) error {
 	name := nextName(names, day)
 	file, err := os.OpenFile(filepath.Join(s.dir, name), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err == nil {
-		s.current, s.name, s.size = file, name, 0
+		s.current = file
+		s.name = name
+		s.size = 0
 	}
 	return err
 }

@@ -184,8 +184,12 @@ func (c *credited) whyUncredited() string {
 func (c *credited) describeTest() {
 	e, u := &c.Event, &c.Update
 	e.Outcome, e.Reason = api.StoreEventTest, "test mode, so it is not counted"
-	e.Status, e.Revenue, e.Currency = u.Snapshot.Status.String(), string(u.Snapshot.Revenue), u.Snapshot.Currency
-	e.ClickID, e.Coupon, e.Partner = u.Credit.Click.ID, u.Credit.Coupon, cmp.Or(u.Attribution.Partner, u.Credit.Partner)
+	e.Status = u.Snapshot.Status.String()
+	e.Revenue = string(u.Snapshot.Revenue)
+	e.Currency = u.Snapshot.Currency
+	e.ClickID = u.Credit.Click.ID
+	e.Coupon = u.Credit.Coupon
+	e.Partner = cmp.Or(u.Attribution.Partner, u.Credit.Partner)
 	// Refunds and the invoices of a subscription get their credit from other events.
 	if u.Credit.IsZero() && (len(c.problems) > 0 || u.Snapshot.Status != 0 && u.Role < stores.RoleFirst) {
 		e.Reason += "; " + c.whyUncredited()
@@ -195,8 +199,14 @@ func (c *credited) describeTest() {
 // describe sets the outcome of an event from the result of booking it.
 func (c *credited) describe(r *stores.Result) {
 	e := &c.Event
-	e.Order, e.Number, e.ClickID, e.Coupon, e.Partner = cmp.Or(r.Order, e.Order), cmp.Or(r.Number, e.Number), r.ClickID, r.Coupon, r.Partner
-	e.Status, e.Revenue, e.Currency = r.Status.String(), string(r.Payout), r.Currency
+	e.Order = cmp.Or(r.Order, e.Order)
+	e.Number = cmp.Or(r.Number, e.Number)
+	e.ClickID = r.ClickID
+	e.Coupon = r.Coupon
+	e.Partner = r.Partner
+	e.Status = r.Status.String()
+	e.Revenue = string(r.Payout)
+	e.Currency = r.Currency
 	if c.Update.Part {
 		e.Outcome, e.Reason = api.StoreEventIgnored, "the order is a part of another order, which has the payment"
 		if r.Outcome == stores.Booked {

@@ -83,7 +83,9 @@ func (s *storeHealth) fail(e *api.StoreEvent, c cause) {
 	if e.Time.Sub(s.lastFailure) >= failureLifetime {
 		s.forgetFailures()
 	}
-	s.firstFailure, s.lastFailure, s.reason = cmp.Or(s.firstFailure, e.Time), e.Time, e.Reason
+	s.firstFailure = cmp.Or(s.firstFailure, e.Time)
+	s.lastFailure = e.Time
+	s.reason = e.Reason
 	s.failures++
 	s.certain = s.certain || c == byStoreOrNode
 }

@@ -95,7 +95,9 @@ func openInbox(path string, logger *slog.Logger) *inbox {
 
 // load opens and verifies the file, and counts the waiting items. The caller must hold in.mu.
 func (in *inbox) load() error {
-	in.db, in.waiting, in.total = nil, map[string]int{}, 0
+	in.db = nil
+	in.waiting = map[string]int{}
+	in.total = 0
 	db, err := localdb.Open(in.path, false)
 	if err != nil {
 		return err
@@ -120,7 +122,9 @@ func (in *inbox) load() error {
 	if err != nil {
 		return errors.Join(err, db.Close())
 	}
-	in.db, in.waiting, in.total = db, waiting, total
+	in.db = db
+	in.waiting = waiting
+	in.total = total
 	return nil
 }
 

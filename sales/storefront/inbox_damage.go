@@ -156,7 +156,9 @@ func (in *inbox) salvage(old localdb.Remains, tx *bbolt.Tx) error {
 			return addRecent(tx, &e)
 		}, nil)
 	})
-	from, to, items := old.Root.Bucket(waitingBucket), tx.Bucket(waitingBucket), map[uint64][]byte{}
+	from := old.Root.Bucket(waitingBucket)
+	to := tx.Bucket(waitingBucket)
+	items := map[uint64][]byte{}
 	err := from.Each(func(key, value []byte) error {
 		if len(key) != 8 || binary.BigEndian.Uint64(key) > from.Sequence {
 			return boltcheck.ErrDamaged

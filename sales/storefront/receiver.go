@@ -256,8 +256,13 @@ func (r *Receiver) parseItem(req *storeformat.Request, format *storeformat.Forma
 	case parsed.Ignored != "":
 		e.Outcome, e.Reason = api.StoreEventIgnored, parsed.Ignored
 	default:
-		e.Number, e.Outcome, e.Reason = parsed.Snapshot.Number, api.StoreEventWaiting, "the event is stored on the node that received it, and will be booked automatically"
-		it.Update, it.Test, it.ClickIDs, it.Coupons = parsed.Update, parsed.Test, parsed.ClickIDs, parsed.Coupons
+		e.Number = parsed.Snapshot.Number
+		e.Outcome = api.StoreEventWaiting
+		e.Reason = "the event is stored on the node that received it, and will be booked automatically"
+		it.Update = parsed.Update
+		it.Test = parsed.Test
+		it.ClickIDs = parsed.ClickIDs
+		it.Coupons = parsed.Coupons
 	}
 	return it
 }

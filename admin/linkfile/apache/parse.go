@@ -180,7 +180,9 @@ func (p *parser) addDirective(d *directive, in *section) {
 		}
 		return
 	}
-	d.server, d.err, d.skipped = in.server, in.err, in.inactive
+	d.server = in.server
+	d.err = in.err
+	d.skipped = in.inactive
 	p.directives = append(p.directives, d)
 	switch {
 	case in.inactive != "":

@@ -209,7 +209,9 @@ func (r *condResult) require(c rewriteCond) error {
 	case c.variable == "QUERY_STRING" && r.query == nil:
 		return r.requireQuery(c.pattern)
 	case c.variable == "REQUEST_URI" && r.path == "" && strings.HasPrefix(c.pattern, "^/") && !pcre.HasAlternation(c.pattern):
-		r.path, r.foldPath, r.captures = c.pattern, c.fold, nil
+		r.path = c.pattern
+		r.foldPath = c.fold
+		r.captures = nil
 		return nil
 	}
 	return fmt.Errorf("the condition %v isn't supported, want one that the host, the path or a parameter must match", c)

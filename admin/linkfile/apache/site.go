@@ -167,7 +167,9 @@ func (a *htaccessDecoder) steps(s *server) []step {
 	if top.context == directoryContext && s.base != "" {
 		top.dir = s.base
 	} else if a.isInPrefix(s) {
-		top.dir, top.context, s.base = "/"+a.Opts.Prefix, directoryContext, "/"+a.Opts.Prefix
+		top.dir = "/" + a.Opts.Prefix
+		top.context = directoryContext
+		s.base = "/" + a.Opts.Prefix
 		a.Text.Note(s.rules[0].line, "", "no rule names %s, so the file was read as the .htaccess of that directory; if it is another one's, add a line such as RewriteBase /", a.Opts.Prefix)
 	}
 	rules := s.rules

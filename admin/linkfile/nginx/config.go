@@ -318,7 +318,9 @@ const noticeManyNames = "each link is created once for each of the %d names of i
 // convertServer queues the links of s for one of its domains, and calls flush to yield them. It
 // reports whether the second pass should continue.
 func (d *configDecoder) convertServer(s *serverBlock, domain string, flush func() bool) bool {
-	d.current, d.returns, d.rewriteLines = s, map[*block]finalReturn{}, map[*block]int{}
+	d.current = s
+	d.returns = map[*block]finalReturn{}
+	d.rewriteLines = map[*block]int{}
 	d.updateSettings(domain)
 	scheme := d.Opts.Scheme
 	if scheme == "" && s.tls != s.plain {

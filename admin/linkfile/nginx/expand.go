@@ -62,7 +62,10 @@ func Expand(dst io.Writer, src io.ReaderAt, include entry.Includer, expandMaps b
 		return nil, err
 	}
 	if d != nil {
-		e.include, e.isDump, e.expandMaps, e.Included = d, true, true, true
+		e.include = d
+		e.isDump = true
+		e.expandMaps = true
+		e.Included = true
 		if err := e.copyFile(d.files[0].name, "", 0, 0); err != nil {
 			return nil, err
 		}

@@ -53,7 +53,9 @@ func (c *statementScanner) next(line string, from int) (statement []byte, end in
 			c.inWord = false
 		case b == ';' || b == '{' && !bytes.HasSuffix(c.statement, []byte("$")) || b == '}' && !c.inWord:
 			c.add(b)
-			statement, c.statement, c.inWord = c.statement, c.statement[:0], false
+			statement = c.statement
+			c.statement = c.statement[:0]
+			c.inWord = false
 			return statement, i + 1
 		case c.inWord:
 		case b == '#':

@@ -273,7 +273,9 @@ func (m *mapDecoder) openMap(s statement) error {
 	if m.Opts.Source != "" && source != m.Opts.Source {
 		return m.fatalf(s.line, "the map of %s uses %s, but source=%s was given", entry.Clip(variable), source, m.Opts.Source)
 	}
-	m.source, m.variable, m.inMap = source, variable, true
+	m.source = source
+	m.variable = variable
+	m.inMap = true
 	if m.flat != nil {
 		m.flat.openBlock(m.position(s), source, variable)
 	}

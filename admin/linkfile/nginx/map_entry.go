@@ -312,7 +312,11 @@ func (m *mapDecoder) newLink(domain, slug, value string, vc valueContext) (*link
 		return nil, err
 	}
 	l := link.New()
-	l.Domain, l.Slug, l.Target, l.Query, l.Status = domain, slug, target, query, m.Opts.DefaultStatus()
+	l.Domain = domain
+	l.Slug = slug
+	l.Target = target
+	l.Query = query
+	l.Status = m.Opts.DefaultStatus()
 	return l, nil
 }
 

@@ -165,7 +165,9 @@ func (d *serverDecoder) noteOtherRedirect(s statement) {
 	if len(s.words) < 3 {
 		return
 	}
-	name, first, last := s.words[0].text, s.words[1].text, s.words[len(s.words)-1].text
+	name := s.words[0].text
+	first := s.words[1].text
+	last := s.words[len(s.words)-1].text
 	if name == "error_page" && strings.Contains(last, "://") || name == "add_header" && (strings.EqualFold(first, "location") || strings.EqualFold(first, "refresh")) {
 		d.Text.Note(s.line, "", "the redirect of %s %s was skipped", name, entry.Clip(first))
 	}

@@ -123,7 +123,9 @@ func HoistSlash(expr, value string) (string, string) {
 		return expr, value
 	}
 	capture, rest := "$"+m[1], m[2]
-	begin, end, n := -1, -1, 0
+	begin := -1
+	end := -1
+	n := 0
 	scan(expr, func(at int, c byte, escaped, class bool, depth int) {
 		switch {
 		case escaped || class || end >= 0:

@@ -63,7 +63,9 @@ func checkEscapes(expr string) error {
 // backslash, whether it is in a character class, and how many groups are open before it. A "^" or
 // literal "]" at the start of a class is skipped.
 func scan(expr string, visit func(at int, c byte, escaped, class bool, depth int)) {
-	depth, class, escaped := 0, false, false
+	depth := 0
+	class := false
+	escaped := false
 	for i := 0; i < len(expr); i++ {
 		c := expr[i]
 		visit(i, c, escaped, class, depth)

@@ -161,7 +161,10 @@ func (b *bulkRedirect) links(o *entry.Options) ([]*link.Link, error) {
 	for _, domain := range domains {
 		for i, slug := range slugs {
 			l := link.New()
-			l.Domain, l.Slug, l.Target, l.Status = domain, slug, targets[i], b.status
+			l.Domain = domain
+			l.Slug = slug
+			l.Target = targets[i]
+			l.Status = b.status
 			if strings.HasSuffix(slug, "/*") && b.subpaths {
 				l.Match = link.Prefix
 			}

@@ -74,14 +74,18 @@ func (h *haproxyDecoder) link(key, value string) (*link.Link, error) {
 		return nil, errors.New("the value ends in a semicolon, like entries of nginx; if it belongs to the target, write %3B")
 	}
 	l := link.New()
-	l.Domain, l.Status, l.Query = h.Opts.DefaultDomain(), h.Opts.DefaultStatus(), h.Opts.Query
+	l.Domain = h.Opts.DefaultDomain()
+	l.Status = h.Opts.DefaultStatus()
+	l.Query = h.Opts.Query
 	source := h.source(key)
 	if source == "host" {
 		domain, err := exactHost(key)
 		if err != nil {
 			return nil, err
 		}
-		l.Domain, l.Match, l.Slug = domain, link.Prefix, h.Opts.Prefix+"*"
+		l.Domain = domain
+		l.Match = link.Prefix
+		l.Slug = h.Opts.Prefix + "*"
 		if h.Opts.Prefix == "" {
 			l.Slug = "/*"
 		}

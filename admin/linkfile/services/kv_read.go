@@ -166,7 +166,9 @@ const minExpiry = 60 * time.Second
 // link converts a pair to a link.
 func (k *kvDecoder) link(p *kvPair) (*link.Link, error) {
 	l := link.New()
-	l.Domain, l.Status, l.Query = k.Opts.DefaultDomain(), k.Opts.DefaultStatus(), k.Opts.Query
+	l.Domain = k.Opts.DefaultDomain()
+	l.Status = k.Opts.DefaultStatus()
+	l.Query = k.Opts.Query
 	var err error
 	if l.Slug, err = k.slug(strings.TrimPrefix(p.Key, k.Opts.KeyPrefix)); err != nil {
 		return nil, err

@@ -43,7 +43,9 @@ func (p pathPattern) matchers(s *service, prefix, target string) ([]pathMatcher,
 	for i := range p {
 		if p[i].param {
 			params++
-			p[i].number, absent[strconv.Itoa(params)], absent[p[i].name] = params, "", ""
+			absent[strconv.Itoa(params)] = ""
+			absent[p[i].name] = ""
+			p[i].number = params
 		}
 	}
 	if params > maxParams {

@@ -71,7 +71,10 @@ func parseSplatPattern(path, target string) (p pathPattern, partial bool, err er
 	}
 	stem, tail, splat := strings.Cut(path, "*")
 	if last := stem[strings.LastIndexByte(stem, '/')+1:]; splat && strings.HasPrefix(last, ":") && strings.Contains(target, last+"*") {
-		stem, tail, splat = path, "", false // the star in ":path*" is part of the name
+		// The star in ":path*" is part of the name.
+		stem = path
+		tail = ""
+		splat = false
 	}
 	if strings.Contains(tail, "*") || tail != "" && (tail[0] != '/' || !strings.HasSuffix(stem, "/")) {
 		return nil, false, errors.New("a path can have one star, which must be a whole segment or be at the end")
@@ -142,7 +145,9 @@ func parseRoutePattern(source string, s *service) (p pathPattern, err error) {
 			continue
 		case strings.HasPrefix(rest, "{/}?"):
 			err = cmp.Or(err, p.appendText(string(text)))
-			p, text, rest = append(p, pathToken{expr: "/?"}), nil, rest[len("{/}?"):]
+			p = append(p, pathToken{expr: "/?"})
+			text = nil
+			rest = rest[len("{/}?"):]
 			continue
 		case strings.IndexByte("*+?{}#", c) >= 0:
 			return nil, fmt.Errorf(`%q isn't supported at this place in the source; write :name* for the rest of the path, and use "has" for a query`, c)

@@ -183,7 +183,9 @@ var pathMacros = strings.NewReplacer("{+path}", "", "{+trimmed_path}", "")
 // newLink returns the link that redirects the paths of m as r does.
 func (q *redirectList) newLink(r *listedRedirect, m pathMatcher) (l *link.Link, err error) {
 	l = link.New()
-	l.Domain, l.Match, l.Slug = cmp.Or(r.domain, q.Opts.DefaultDomain()), m.match, m.slug
+	l.Domain = cmp.Or(r.domain, q.Opts.DefaultDomain())
+	l.Match = m.match
+	l.Slug = m.slug
 	if m.match == link.Regex {
 		err = q.Opts.CheckRegexPrefix(m.slug)
 	} else {

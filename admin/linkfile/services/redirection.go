@@ -126,7 +126,9 @@ func (r *redirectionDecoder) parseRow(at *entry.Item, c *sheet.Record) error {
 	}
 	switch kind := strings.ToLower(cmp.Or(cell("type"), "url")); {
 	case l.Status == 410:
-		l.Status, l.Enabled, target = 302, false, ""
+		l.Status = 302
+		l.Enabled = false
+		target = ""
 	case kind != "url":
 		return fmt.Errorf("its type is %q with the code %d, but a link can only redirect or return 410", entry.Clip(kind), l.Status)
 	}

@@ -74,7 +74,10 @@ func (s *sinkDecoder) parseElement(at *entry.Item, element []byte) error {
 	}
 	at.Slug = entry.Clip(in.Slug)
 	l := link.New()
-	l.Domain, l.Slug, l.Query, l.Status = s.Opts.DefaultDomain(), s.Opts.Prefix+in.Slug, s.Opts.Query, cmp.Or(s.Opts.Status, 301)
+	l.Domain = s.Opts.DefaultDomain()
+	l.Slug = s.Opts.Prefix + in.Slug
+	l.Query = s.Opts.Query
+	l.Status = cmp.Or(s.Opts.Status, 301)
 	l.Target, l.Note = entry.EscapeBraces(in.URL), in.Comment
 	if in.CreatedAt != 0 {
 		l.CreatedAt = sheet.UnixTime(in.CreatedAt)

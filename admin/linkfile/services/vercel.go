@@ -246,7 +246,9 @@ var nonLetters = regexp.MustCompile(`[^A-Za-z]+`)
 
 // addCondition adds an element of "has" or "missing" to r.
 func addCondition(r *listedRedirect, c *scriptValue, missing bool) (err error) {
-	kind, key, value := c.get("type").string(), c.get("key").string(), c.get("value")
+	kind := c.get("type").string()
+	key := c.get("key").string()
+	value := c.get("value")
 	unsupported := fmt.Errorf("the condition on the %s isn't supported; want a host, or a query parameter or header that has a fixed value, any value or is missing",
 		entry.Clip(strings.TrimSpace(kind+" "+key)))
 	if eq := value.get("eq").string(); eq != "" && len(value.items) == 1 {

@@ -113,7 +113,9 @@ func (r *tableDecoder) convertSlug(it *entry.Item, how comparison, explicit *ent
 	} else {
 		path += "x" // An exact link for the text itself doesn't hide the longer paths.
 	}
-	l.Match, l.Slug, it.Pattern = link.Regex, "(?i)"+expr, path
+	l.Match = link.Regex
+	l.Slug = "(?i)" + expr
+	it.Pattern = path
 	return nil
 }
 

@@ -172,7 +172,9 @@ func (r *tableDecoder) setColumns(names []string, line int) error {
 		r.query = link.QueryOverride
 		r.text.Note(line, "", "new links pass on the visitor's parameters, as Shlink does by default; to change that, add a column query with drop")
 	}
-	r.columns, r.hasMatch, r.hasMacros = h.columns, h.hasOwnMatch(), h.has("macros")
+	r.columns = h.columns
+	r.hasMatch = h.hasOwnMatch()
+	r.hasMacros = h.has("macros")
 	r.target = h.indexOf("target")
 	r.shortLinks = slices.ContainsFunc([]int{h.indexOf("slug"), r.target}, func(i int) bool { return i >= 0 && shortenerName.MatchString(names[i]) })
 	r.findMissing(line)

@@ -100,7 +100,9 @@ func (r *tableDecoder) mergeQueries() {
 			continue
 		case owner == x:
 			r.text.Note(x.Line, x.Slug, "paths that only have rows with a query respond with 404 to other visitors, unless they already have a link, which keeps its target and status; add a row for the path itself")
-			owners[x.Link.Key()], x.Link.Target, x.query = x, "", ""
+			owners[x.Link.Key()] = x
+			x.Link.Target = ""
+			x.query = ""
 		default:
 			owner.Merged = append(owner.Merged, entry.Item{Line: x.Line, Slug: x.Slug})
 		}
@@ -185,7 +187,9 @@ func (x *row) finishRules() {
 	// A rule ignores further parameters, so rules with more parameters come first.
 	byParameters := func(a, b link.Rule) int { return len(b.When.Query) - len(a.When.Query) }
 	slices.SortStableFunc(x.Link.Rules, byParameters)
-	keep, rules, rulesOnly := x.KeepStored, x.Link.Rules, x.Link.RulesOnly()
+	keep := x.KeepStored
+	rules := x.Link.Rules
+	rulesOnly := x.Link.RulesOnly()
 	if keep == nil {
 		return
 	}

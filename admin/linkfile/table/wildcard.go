@@ -165,7 +165,10 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 		}
 	case isPattern && isClear:
 		r.text.Note(line, l.Slug, "slugs with placeholders or wildcards became regex links")
-		l.Match, l.Slug, l.Target, it.Pattern = link.Regex, p.regex(), target, path
+		l.Match = link.Regex
+		l.Slug = p.regex()
+		l.Target = target
+		it.Pattern = path
 	case foreign != "":
 		return placeholderError("slug", foreign)
 	case isPath && len(p.placeholders) > 0 && !(p.isPrefix() && p.placeholders[0] == "*"):

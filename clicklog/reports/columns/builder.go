@@ -98,7 +98,9 @@ func (b *Builder) Reset() {
 	b.agentIDs = b.agentIDs[:0]
 	b.referrers.reset()
 	b.hostIDs = b.hostIDs[:0]
-	b.visitors, b.notes, b.dictionaryBytes = b.visitors[:0], nil, 0
+	b.visitors = b.visitors[:0]
+	b.notes = nil
+	b.dictionaryBytes = 0
 }
 
 // A paramColumn stores the values of a query parameter added by [Builder.TrackParameters].
@@ -368,7 +370,9 @@ func (c *textColumn) setID(row int, id uint32) {
 
 func (c *textColumn) reset() {
 	c.index.reset()
-	c.text, c.ends, c.ids = c.text[:0], c.ends[:0], c.ids[:0]
+	c.text = c.text[:0]
+	c.ends = c.ends[:0]
+	c.ids = c.ids[:0]
 }
 
 // value returns the text of the value with the given ID.

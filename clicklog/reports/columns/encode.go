@@ -226,7 +226,9 @@ func pack(dst []byte, ids, order []uint32, width int) []byte {
 	dst = slices.Grow(dst, size+padding)[:start+size+padding]
 	to := dst[start:]
 	// word holds the bits that don't form a whole byte yet, and filled is their number.
-	word, filled, shift := uint64(0), 0, width&31
+	word := uint64(0)
+	filled := 0
+	shift := width & 31
 	// Four IDs and up to 7 leftover bits fit in one word.
 	if width <= 14 {
 		for ; len(order) >= 4; order = order[4:] {

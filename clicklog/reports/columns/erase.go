@@ -54,7 +54,10 @@ type rowKey struct {
 func (e *Erasure) addSlot(t time.Time) Slot {
 	if e.slots == nil {
 		e.orphaned = map[Slot]bool{}
-		e.slots, e.visits, e.anonymous, e.unlocated = map[Slot]bool{}, map[rowKey]bool{}, map[rowKey][]click.Click{}, map[rowKey]bool{}
+		e.slots = map[Slot]bool{}
+		e.visits = map[rowKey]bool{}
+		e.anonymous = map[rowKey][]click.Click{}
+		e.unlocated = map[rowKey]bool{}
 	}
 	e.slots[SlotOf(t)] = true
 	return SlotOf(t)

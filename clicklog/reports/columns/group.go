@@ -144,7 +144,10 @@ func (s *groupBuffer) count(keys []uint32, groups int) {
 		}
 		return
 	}
-	a, b, c, d := s.counts[:groups], s.counts[maxStripedGroups:][:groups], s.counts[2*maxStripedGroups:][:groups], s.counts[3*maxStripedGroups:][:groups]
+	a := s.counts[:groups]
+	b := s.counts[maxStripedGroups:][:groups]
+	c := s.counts[2*maxStripedGroups:][:groups]
+	d := s.counts[3*maxStripedGroups:][:groups]
 	for ; len(keys) >= 4; keys = keys[4:] {
 		a[keys[0]]++
 		b[keys[1]]++

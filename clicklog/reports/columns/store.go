@@ -250,7 +250,9 @@ func (s *Store) Prune(now Slot) error {
 	s.rewriteMu.Lock()
 	defer s.rewriteMu.Unlock()
 	parts := s.Parts()
-	keep, days, day := len(parts), 0, Slot(0)
+	keep := len(parts)
+	days := 0
+	day := Slot(0)
 	for i, n := range slices.Backward(parts) {
 		if d := n.Last/slotsPerDay + 1; d != day {
 			days, day = days+1, d

@@ -88,7 +88,10 @@ func (t *totalsEncoder) count(values int, ids []uint32) []uint32 {
 		stride = size
 	}
 	all := make([]uint32, size+3*stride)
-	a, b, c, d := all[:size], all[stride:][:size], all[2*stride:][:size], all[3*stride:][:size]
+	a := all[:size]
+	b := all[stride:][:size]
+	c := all[2*stride:][:size]
+	d := all[3*stride:][:size]
 	codes, numCodes := t.codes, uint32(t.numCodes)
 	for ids = ids[:len(codes)]; len(codes) >= 4 && len(ids) >= 4; codes, ids = codes[4:], ids[4:] {
 		a[ids[0]*numCodes+codes[0]]++

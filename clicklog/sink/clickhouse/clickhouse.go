@@ -157,7 +157,9 @@ func (t *table) send(ctx context.Context, node string, result *sinkerr.Partial) 
 	if result.Err == nil {
 		result.Err = t.sink.Send(ctx, clicklog.Batch{Node: node, Records: t.records})
 		if p, ok := errors.AsType[*sinkerr.Partial](result.Err); ok {
-			settled, result.Dead, result.Err = p.Settled, append(result.Dead, p.Dead...), p.Err
+			settled = p.Settled
+			result.Dead = append(result.Dead, p.Dead...)
+			result.Err = p.Err
 		}
 	}
 	if result.Err != nil {

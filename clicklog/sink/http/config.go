@@ -115,7 +115,11 @@ func (c *config) addSecrets(values ...string) {
 // not nil, "***" takes the place of the credentials.
 func compose(u *url.URL, query []string, user *url.Userinfo) string {
 	plain := *u
-	plain.User, plain.RawQuery, plain.ForceQuery, plain.Fragment, plain.RawFragment = nil, strings.Join(query, "&"), false, "", ""
+	plain.User = nil
+	plain.RawQuery = strings.Join(query, "&")
+	plain.ForceQuery = false
+	plain.Fragment = ""
+	plain.RawFragment = ""
 	text := plain.String()
 	if user != nil {
 		text = strings.Replace(text, "://", "://***@", 1)

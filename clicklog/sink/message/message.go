@@ -76,7 +76,9 @@ func (b *Batch) Send(ctx context.Context, from clicklog.Batch, timeout time.Dura
 // becomes a permanently rejected message. The previous messages' data is overwritten, unless
 // Abandon was called.
 func (b *Batch) encode(from clicklog.Batch) {
-	b.Node, b.Messages, b.buf = from.Node, b.Messages[:0], b.buf[:0]
+	b.Node = from.Node
+	b.Messages = b.Messages[:0]
+	b.buf = b.buf[:0]
 	for r := range from.All() {
 		m := Message{Offset: r.Offset, err: errUnsent}
 		if err := b.add(&m, r); err != nil {
@@ -88,8 +90,12 @@ func (b *Batch) encode(from clicklog.Batch) {
 	// Slice the buffer only now, because appending may have moved it.
 	for i := range b.Messages {
 		m := &b.Messages[i]
-		id, slug, end := at+m.bodyLen, at+m.bodyLen+m.idLen, at+m.bodyLen+m.idLen+m.slugLen
-		m.Body, m.ID, m.Slug = b.buf[at:id:id], b.buf[id:slug:slug], b.buf[slug:end:end]
+		id := at + m.bodyLen
+		slug := at + m.bodyLen + m.idLen
+		end := at + m.bodyLen + m.idLen + m.slugLen
+		m.Body = b.buf[at:id:id]
+		m.ID = b.buf[id:slug:slug]
+		m.Slug = b.buf[slug:end:end]
 		at = end
 	}
 }

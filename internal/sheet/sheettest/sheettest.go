@@ -75,7 +75,9 @@ func (w Workbook) String() string {
 				fmt.Fprintf(&formats, `<numFmt numFmtId="%d" formatCode="%s"/>`, 163+len(codes), html.EscapeString(c.Format))
 				fmt.Fprintf(&styles, `<xf numFmtId="%d"/>`, 163+len(codes))
 			}
-			kind, value, formula := "n", c.Number, ""
+			kind := "n"
+			value := c.Number
+			formula := ""
 			switch {
 			case c.Error != "":
 				kind, value = "e", c.Error

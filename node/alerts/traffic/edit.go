@@ -116,7 +116,10 @@ func (d *Detector) checkEditsOf(ctx context.Context, w *watchedLink, now time.Ti
 // redirectsAlike reports whether a and b differ at most in their names, tags and notes.
 func redirectsAlike(a, b *link.Link) bool {
 	c := *a
-	c.Domain, c.Slug, c.Tags, c.Note = b.Domain, b.Slug, b.Tags, b.Note
+	c.Domain = b.Domain
+	c.Slug = b.Slug
+	c.Tags = b.Tags
+	c.Note = b.Note
 	return c.Same(b)
 }
 

@@ -68,7 +68,9 @@ func (r *Rescorer) record(node string, rec clicklog.Record) (err error) {
 		if isJudged(c.Kind, c.Status) {
 			j := r.judge(c, c.Query)
 			r.clicks.add(was, reasons, j)
-			c.Score, c.Verdict, c.Reasons = j.Score, j.Verdict, j.Reasons
+			c.Score = j.Score
+			c.Verdict = j.Verdict
+			c.Reasons = j.Reasons
 		}
 		r.line = c.AppendJSON(r.line[:0], node, uint64(rec.Offset))
 		c.Reasons = nil // aliases r.judgement, which the next record overwrites
@@ -78,7 +80,9 @@ func (r *Rescorer) record(node string, rec clicklog.Record) (err error) {
 			return err
 		}
 		j := r.judgeConversion(c.SinceClick, c.Verdict, c.Reasons)
-		c.Score, c.Verdict, c.Reasons = j.Score, j.Verdict, j.Reasons
+		c.Score = j.Score
+		c.Verdict = j.Verdict
+		c.Reasons = j.Reasons
 		r.line = c.AppendJSON(r.line[:0], node, uint64(rec.Offset))
 	default:
 		r.line, err = click.AppendRecordJSON(r.line[:0], node, uint64(rec.Offset), rec.Payload)

@@ -85,7 +85,9 @@ type change struct {
 
 // with returns a copy of s with the changes applied.
 func (s *set) with(changes []change) *set {
-	next, cloned, gracesCloned := *s, [shardCount]bool{}, false
+	next := *s
+	cloned := [shardCount]bool{}
+	gracesCloned := false
 	for _, c := range changes {
 		if c.grace {
 			if !gracesCloned {

@@ -13,7 +13,10 @@ import (
 
 // start puts o at the beginning of its first stage.
 func (o *Order) start(nodes []string, at module.Stamp) {
-	o.Stage, o.Round, o.Index, o.VerifyAt = Erasing, 1, at.Index, at.Time.Add(verifyDelay)
+	o.Stage = Erasing
+	o.Round = 1
+	o.Index = at.Index
+	o.VerifyAt = at.Time.Add(verifyDelay)
 	o.Nodes = map[string]Progress{}
 	for _, node := range nodes {
 		o.Nodes[node] = Progress{}

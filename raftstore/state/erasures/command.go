@@ -33,7 +33,9 @@ func DecodeCreate(d *record.Decoder) (Create, error) {
 	if c.subject.Since = d.Time("time"); c.subject.Since.Year() < 0 || c.subject.Since.Year() > maxYear {
 		d.Fail("time")
 	}
-	c.subject.Visitors, c.subject.AddressKeys, c.clickIDs = readNames(d, "visitor"), readNames(d, "ip key"), readNames(d, "click id")
+	c.subject.Visitors = readNames(d, "visitor")
+	c.subject.AddressKeys = readNames(d, "ip key")
+	c.clickIDs = readNames(d, "click id")
 	return c, d.Done()
 }
 

@@ -153,7 +153,9 @@ type ObjectDiff struct {
 // values, and decodes the result into next. It returns false if one of those fields was modified
 // later, unless force is set.
 func (o *ObjectDiff) Revert(current []byte, force bool, next any) (ok bool, err error) {
-	fields, before, after := map[string]json.RawMessage{}, map[string]json.RawMessage{}, map[string]json.RawMessage{}
+	fields := map[string]json.RawMessage{}
+	before := map[string]json.RawMessage{}
+	after := map[string]json.RawMessage{}
 	for _, part := range []struct {
 		text []byte
 		into *map[string]json.RawMessage
@@ -241,7 +243,9 @@ func Decode(key, body []byte) (*Change, error) {
 	d := record.Decode(body)
 	c := &Change{ID: binary.BigEndian.Uint64(key), Time: d.Time("time of change"), Author: DecodeAuthor(&d)}
 	c.UndoneBy, c.Pending = d.Uvarint("change"), d.Bool("whether a change is pending")
-	c.Created, c.Updated, c.Deleted = d.Uvarint("links"), d.Uvarint("links"), d.Uvarint("links")
+	c.Created = d.Uvarint("links")
+	c.Updated = d.Uvarint("links")
+	c.Deleted = d.Uvarint("links")
 	for range d.Count("number of links") {
 		c.Links = append(c.Links, bytes.Clone(d.Bytes("link key")))
 	}

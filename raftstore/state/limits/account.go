@@ -223,11 +223,17 @@ func (a *account) append(dst []byte) []byte {
 func decodeAccount(b []byte) (*account, error) {
 	d := record.Decode(b)
 	a := &account{key: append([]byte(nil), d.Bytes("link key")...)}
-	a.max, a.used, a.forfeited = d.Uvarint("limit"), readClicks(&d), readClicks(&d)
+	a.max = d.Uvarint("limit")
+	a.used = readClicks(&d)
+	a.forfeited = readClicks(&d)
 	for range d.Count("number of leases") {
 		l := lease{node: d.Name("node id"), session: readSession(&d)}
-		l.granted, l.returned, l.used = readClicks(&d), readClicks(&d), readClicks(&d)
-		l.want, l.need, l.needReported = readClicks(&d), readClicks(&d), d.Time("time of need")
+		l.granted = readClicks(&d)
+		l.returned = readClicks(&d)
+		l.used = readClicks(&d)
+		l.want = readClicks(&d)
+		l.need = readClicks(&d)
+		l.needReported = d.Time("time of need")
 		if n := len(a.leases); l.returned+l.used > l.granted || n > 0 && a.leases[n-1].node >= l.node {
 			d.Fail("lease")
 		}

@@ -36,7 +36,9 @@ func DecodeMark(d *record.Decoder) (Mark, error) {
 // Apply stores or removes the mark. A URL that is already marked keeps its original Since time. A
 // new mark is ignored if maxBroken is reached.
 func (c Mark) Apply(store *Targets, tx *module.Tx, at module.Stamp) (module.Result, error) {
-	r, bucket, key := module.Result{Index: at.Index}, tx.Bolt.Bucket([]byte(Bucket)), []byte(c.url)
+	r := module.Result{Index: at.Index}
+	bucket := tx.Bolt.Bucket([]byte(Bucket))
+	key := []byte(c.url)
 	if c.reason == "" {
 		tx.AfterCommit(func() { store.update(func(known map[string]Broken) { delete(known, c.url) }) })
 		return r, bucket.Delete(key)

@@ -157,9 +157,13 @@ func (d *Databases) Locate(a netip.Addr, p *Place) {
 	d.lookup(d.places.Load(), a, p)
 	// Many network databases also have a country, such as the one where the network is registered.
 	// Ignore it, because it may contradict the region and city.
-	country, region, city := p.Country, p.Region, p.City
+	country := p.Country
+	region := p.Region
+	city := p.City
 	d.lookup(d.networks, a, p)
-	p.Country, p.Region, p.City = country, region, city
+	p.Country = country
+	p.Region = region
+	p.City = city
 }
 
 // lookup looks up a in f and stores the fields that it finds in p. Errors are counted in a metric.

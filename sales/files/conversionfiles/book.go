@@ -326,7 +326,10 @@ func (b *booking) bookOrder(o *order, template *conversions.Conversion) {
 		b.out.Note(int(r.line), "rows of one order that differ only in skipped columns were added up as its items; if they are the same sale, keep only one of them")
 	}
 	u := conversions.Update{Conversion: *template, Corrections: next.Corrections}
-	u.TxID, u.Status, u.Payout, u.Currency = o.txID, next.Status, next.Payout, next.Currency
+	u.TxID = o.txID
+	u.Status = next.Status
+	u.Payout = next.Payout
+	u.Currency = next.Currency
 	if b.hasLedger {
 		u.Aliases = o.newAliases()
 	}

@@ -94,7 +94,9 @@ func (o *order) summarize() (s summary, err error) {
 		s.status = 0
 	}
 	if o.isPartialRejection(&s, items) {
-		s.status, s.gross, s.reversed = 0, "", true
+		s.status = 0
+		s.gross = ""
+		s.reversed = true
 	}
 	for _, r := range items {
 		if r.status == conversions.Rejected && s.status != conversions.Rejected && !r.payout.IsZero() {
@@ -193,13 +195,17 @@ func (o *order) nextState(defaultCurrency string, hasLedger bool) (next conversi
 		}
 	case s.status == conversions.Rejected:
 		if len(current.Corrections) == 0 || counts(&current) {
-			next.Payout, next.Currency, next.Corrections = s.gross, cmp.Or(s.currency, current.Currency), nil
+			next.Payout = s.gross
+			next.Currency = cmp.Or(s.currency, current.Currency)
+			next.Corrections = nil
 		}
 	case o.exists() && sameCurrency && s.gross.Compare(conversions.Uncorrected(current.Payout, s.corrections)) == 0:
 	case o.exists() && sameCurrency && s.gross.Compare(conversions.Uncorrected(current.Payout, current.Corrections)) == 0:
 		err = subtract(&next, s.corrections, s.reversed)
 	default:
-		next.Payout, next.Currency, next.Corrections = s.gross, cmp.Or(s.currency, current.Currency), nil
+		next.Payout = s.gross
+		next.Currency = cmp.Or(s.currency, current.Currency)
+		next.Corrections = nil
 		err = subtract(&next, s.corrections, s.reversed)
 	}
 	// An order of which nothing is left is canceled. One that already is canceled keeps its amount.

@@ -72,7 +72,9 @@ func (f *File) checkColumns() error {
 	if !slices.ContainsFunc(selectorFields, func(name string) bool { return t.Field(name) != nil }) && t.Field(clickField) == nil {
 		f.inferSelector()
 	}
-	f.day, f.end, f.click = t.Field(dayField), t.Field(endField), t.Field(clickField)
+	f.day = t.Field(dayField)
+	f.end = t.Field(endField)
+	f.click = t.Field(clickField)
 	f.findSelectors(selectorFields)
 	f.checkDays()
 	if t.Field(costField) == nil {

@@ -59,7 +59,9 @@ func isCurrency(value string) bool {
 // if the file contradicts itself about the currency of the amounts.
 func (t *Table) findCurrency() {
 	f := &t.format
-	f.inName, f.inFile, f.mixed = t.amount.currencies, t.amount.signs, t.amount.mixedSigns
+	f.inName = t.amount.currencies
+	f.inFile = t.amount.signs
+	f.mixed = t.amount.mixedSigns
 	if t.currency != nil {
 		if t.currency.Explicit {
 			f.inName = nil
@@ -75,7 +77,9 @@ func (t *Table) findCurrency() {
 					Offer(advice.Set("skip_column", t.currency.Name), advice.Column(Currency, t.currency.Name)))
 				t.currency.Explicit = true
 				t.Skip(t.currency)
-				t.currency, f.inFile, f.mixed = nil, t.amount.signs, t.amount.mixedSigns
+				t.currency = nil
+				f.inFile = t.amount.signs
+				f.mixed = t.amount.mixedSigns
 				break
 			}
 			f.inFile = sheet.CommonCurrencies(f.inFile, found)

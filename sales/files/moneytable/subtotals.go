@@ -135,7 +135,9 @@ func (t *Table) addMarked(r *Row, breakdowns []*breakdown) {
 				g.name = strings.Clone(r.Cells[b.Index].Text)
 			}
 		}
-		g.marked, g.lines, g.weakest = g.marked.plus(t.sumOf(r)), append(g.lines, r.Line), min(g.weakest, m)
+		g.marked = g.marked.plus(t.sumOf(r))
+		g.lines = append(g.lines, r.Line)
+		g.weakest = min(g.weakest, m)
 	}
 }
 

@@ -327,7 +327,9 @@ func (l *largestRow) add(r *Row, keys []*Column) {
 	default:
 		return
 	}
-	l.line, l.label, l.inherited = r.Line, label, r.inherited
+	l.line = r.Line
+	l.label = label
+	l.inherited = r.inherited
 	l.marked = marked || r.inherited
 }
 

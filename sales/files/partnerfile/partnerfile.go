@@ -75,7 +75,9 @@ type Plan struct {
 // read error.
 func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o Options) (_ *Plan, err error) {
 	p := &Plan{store: store, partners: known, options: o, existing: known.Partners(), owners: map[[2]string]int{}}
-	p.Partners, p.Errors, p.Notices = []api.ImportedPartner{}, []api.LineError{}, []api.Notice{}
+	p.Partners = []api.ImportedPartner{}
+	p.Errors = []api.LineError{}
+	p.Notices = []api.Notice{}
 	p.settings, _ = store.SettingsWithRevision()
 	currency := p.settings.ConversionSettings().DefaultCurrency
 	if _, err := parseRate(&sheet.Cell{Text: o.Commission}, "", currency); err != nil {
@@ -154,7 +156,9 @@ func (p *Plan) add(v api.ImportedPartner) error {
 	if v.Label != v.Name {
 		partner.DisplayName = v.Label
 	}
-	partner.Tags, partner.Coupons, partner.Commission = []string{v.Name}, v.Coupons, v.Commission
+	partner.Tags = []string{v.Name}
+	partner.Coupons = v.Coupons
+	partner.Commission = v.Commission
 	if err := partner.Validate(); err != nil {
 		return err
 	}
@@ -298,7 +302,10 @@ func (p *Plan) newLink(v *api.ImportedPartner) (*link.Link, error) {
 	}
 	l := link.New()
 	l.Query = p.options.Query
-	l.Slug, l.Target, l.Tags, l.Note = v.Slug, v.Target, []string{v.Name}, v.Label
+	l.Slug = v.Slug
+	l.Target = v.Target
+	l.Tags = []string{v.Name}
+	l.Note = v.Label
 	if err := l.Canonicalize(); err != nil {
 		return nil, err
 	}

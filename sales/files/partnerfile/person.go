@@ -97,7 +97,9 @@ func (p *Plan) planUpdate(v *api.ImportedPartner, row partners.Person) {
 	e := p.existing[v.Name]
 	old, next := e.Value.Person, &e.Value.Person
 	next.DisplayName = cmp.Or(old.DisplayName, row.DisplayName)
-	next.Email, next.Note, next.Payout = cmp.Or(row.Email, old.Email), cmp.Or(row.Note, old.Note), cmp.Or(row.Payout, old.Payout)
+	next.Email = cmp.Or(row.Email, old.Email)
+	next.Note = cmp.Or(row.Note, old.Note)
+	next.Payout = cmp.Or(row.Payout, old.Payout)
 	if was, is := old.Payout, row.Payout; was != nil && is != nil {
 		is.Holder, is.Business = cmp.Or(is.Holder, was.Holder), was.Business
 		if *is != *was {

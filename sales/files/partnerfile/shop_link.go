@@ -34,7 +34,9 @@ func ShopLink(slug, target string) *link.Link {
 		return !strings.HasPrefix(pair, "utm_") && !strings.Contains(pair, "{click_id}")
 	})
 	l := link.New()
-	l.Slug, l.Match, l.Query = shopSlug(slug), link.Prefix, link.QueryAppend
+	l.Slug = shopSlug(slug)
+	l.Match = link.Prefix
+	l.Query = link.QueryAppend
 	l.Target = origin + "/{+path}?" + strings.Join(tracking, "&")
 	return l
 }

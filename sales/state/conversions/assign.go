@@ -48,7 +48,10 @@ func (c Assign) AppendBody(dst []byte) []byte {
 // DecodeAssign decodes a command written by [Assign.AppendBody].
 func DecodeAssign(d *record.Decoder) (c Assign, err error) {
 	copy(c.ID[:], d.Take(len(c.ID), "entry id"))
-	c.Partner, c.By, c.AfterOffset, c.node = d.String("partner"), d.String("author"), d.Uvarint("offset"), ReadNodeID(d)
+	c.Partner = d.String("partner")
+	c.By = d.String("author")
+	c.AfterOffset = d.Uvarint("offset")
+	c.node = ReadNodeID(d)
 	return c, d.Done()
 }
 
@@ -96,7 +99,12 @@ func (t *OrderTx) Assign(old *Entry, partner, by string, at time.Time) error {
 
 	// The version keeps its source, on which the handling of later reports depends.
 	v := *e.Current()
-	v.Seq, v.Time, v.Author, v.Estimated, v.Import, v.RefundID = v.Seq+1, at, by, false, 0, ""
+	v.Seq = v.Seq + 1
+	v.Time = at
+	v.Author = by
+	v.Estimated = false
+	v.Import = 0
+	v.RefundID = ""
 	if v.Refund != "" && v.Status != Rejected {
 		v.Refund = "0" // See [Entry.beforeRefunds].
 	}

@@ -285,7 +285,9 @@ func (b *block) decode(body []byte) error {
 	b.units = zeroed(b.units, int(rows))
 	readNumbers(&d, b.units)
 	for _, c := range b.columns {
-		c.values, c.rows, c.varies = zeroed(c.values, 1), zeroed(c.rows, int(rows)), false
+		c.values = zeroed(c.values, 1)
+		c.rows = zeroed(c.rows, int(rows))
+		c.varies = false
 	}
 	for len(d.Rest()) > 0 {
 		c, list := b.columns[string(d.Bytes("name"))], record.Decode(d.Bytes("column"))

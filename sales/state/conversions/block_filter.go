@@ -33,7 +33,9 @@ func newRowFilter(b *block, filter Filter) *rowFilter {
 		f.require(columnLink, func(value []byte) bool { return q.selectsLink(decodeNumber(value)) })
 	}
 	if q.Viewer != nil {
-		f.link, f.tags, f.partner = b.column(columnLink), b.column(columnTags), b.column(PartnerDimension)
+		f.link = b.column(columnLink)
+		f.tags = b.column(columnTags)
+		f.partner = b.column(PartnerDimension)
 	}
 	return f
 }

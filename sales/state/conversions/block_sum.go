@@ -67,7 +67,9 @@ func (g *Group) HideClick(v *Viewer, dimensions []string) {
 	if v.SeesClick(g.flags&flagByCoupon != 0) {
 		return
 	}
-	g.link, g.tags, g.flags = 0, nil, g.flags|flagNoClick
+	g.link = 0
+	g.tags = nil
+	g.flags = g.flags | flagNoClick
 	for i, name := range dimensions {
 		if name != PartnerDimension {
 			g.Values[i] = nil
@@ -129,7 +131,9 @@ func newPostingSum(q PostingQuery, selector Selector) *postingSum {
 		s.slot = s.block.column(columnSlot)
 	}
 	if q.ByLink {
-		s.link, s.tags, s.partner = s.block.column(columnLink), s.block.column(columnTags), s.block.column(PartnerDimension)
+		s.link = s.block.column(columnLink)
+		s.tags = s.block.column(columnTags)
+		s.partner = s.block.column(PartnerDimension)
 	}
 	for _, name := range q.Dimensions {
 		s.dimensions = append(s.dimensions, s.block.column(name))

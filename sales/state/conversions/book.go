@@ -44,7 +44,10 @@ type Details struct {
 func (c *Conversion) Credit(partner string, l *link.Link) {
 	c.attribution = (Attribution{Click: ClickKnown, Partner: partner})
 	if l != nil {
-		c.link, c.Domain, c.Slug, c.Tags = l.Number, l.Domain, l.Slug, l.Tags
+		c.link = l.Number
+		c.Domain = l.Domain
+		c.Slug = l.Slug
+		c.Tags = l.Tags
 	}
 }
 
@@ -286,6 +289,8 @@ func (l *ledgerTx) book(p *Pending, prev *storedVersion, recent []recentSale) (R
 		}
 	}
 	e.setVersion(v)
-	p.Status, p.Payout, p.Currency = v.Status, v.Payout, v.Currency
+	p.Status = v.Status
+	p.Payout = v.Payout
+	p.Currency = v.Currency
 	return Result{Outcome: Booked, Seq: v.Seq}, l.store(old, e, &storedVersion{recent: recent})
 }

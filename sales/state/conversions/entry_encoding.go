@@ -83,7 +83,9 @@ func appendHead(dst []byte, flags, link uint64, tags []string, a *Attribution) [
 
 func (h *head) read(d *record.Decoder) {
 	h.flags, h.link = d.Uvarint("flags"), d.Uvarint("link number")
-	h.partner, h.tags, h.dimensions = d.Bytes("partner"), d.Bytes("tags"), d.Bytes("dimensions")
+	h.partner = d.Bytes("partner")
+	h.tags = d.Bytes("tags")
+	h.dimensions = d.Bytes("dimensions")
 	if h.flags >= headFlagsEnd || h.click() > ClickKnown {
 		d.Fail("flags")
 	}
@@ -240,7 +242,9 @@ func formatAmount(units uint64, scale uint8) money.Amount {
 }
 
 func (v *packedVersion) read(d *record.Decoder) {
-	v.flags, v.offset, v.units = d.Uvarint("flags"), d.Uvarint("time"), d.Uvarint("payout")
+	v.flags = d.Uvarint("flags")
+	v.offset = d.Uvarint("time")
+	v.units = d.Uvarint("payout")
 	if b := d.Take(4, "currency"); b != nil {
 		v.scale, v.currency = b[0], [3]byte(b[1:])
 	}
@@ -416,7 +420,10 @@ func (p *packedEntry) storeName() []byte {
 		return nil
 	}
 	d := record.Decode(p.rest)
-	_, _, _, _ = d.Bytes("click id"), d.Time("time of the click"), d.Bytes("domain"), d.Bytes("slug")
+	_ = d.Bytes("click id")
+	_ = d.Time("time of the click")
+	_ = d.Bytes("domain")
+	_ = d.Bytes("slug")
 	if p.flags&flagCommission != 0 {
 		new(Entry).readCommission(&d)
 	}

@@ -63,7 +63,9 @@ func readCarryover(d *record.Decoder) Carryover {
 
 // readAmounts reads the fields that follow the head.
 func (c *Carryover) readAmounts(d *record.Decoder) {
-	c.Leads, c.Sales, c.Rejected = d.Varint("leads"), d.Varint("sales"), d.Varint("rejections")
+	c.Leads = d.Varint("leads")
+	c.Sales = d.Varint("sales")
+	c.Rejected = d.Varint("rejections")
 	c.Revenue = map[string]money.Decimal{}
 	for range d.Count("number of currencies") {
 		currency := d.String("currency")
@@ -119,7 +121,9 @@ func (v *LoggedVersion) Validate() error {
 	}
 	if p := v.Previous; p != nil {
 		previous := v.Conversion
-		previous.Status, previous.Payout, previous.Currency = p.Status, p.Payout, p.Currency
+		previous.Status = p.Status
+		previous.Payout = p.Payout
+		previous.Currency = p.Currency
 		if err := previous.validate(); err != nil {
 			return err
 		}

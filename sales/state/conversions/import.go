@@ -42,7 +42,9 @@ func (s *Conversions) StatesOfClick(clickID string) (list []State, err error) {
 			}
 			state := State{TxID: string(k[len(prefix):]), Version: stored.Version, Seq: stored.seq}
 			if e != nil {
-				state.Aliases, state.Withdrawn, state.Corrections = e.Aliases, e.Current().Withdrawn, e.corrections()
+				state.Aliases = e.Aliases
+				state.Withdrawn = e.Current().Withdrawn
+				state.Corrections = e.corrections()
 			}
 			list = append(list, state)
 		}
@@ -240,7 +242,9 @@ func (c *conversionTx) update(node string, u *Update) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	v, newAliases, existed := u.entryVersion(), e.addAliases(u.Aliases), false
+	v := u.entryVersion()
+	newAliases := e.addAliases(u.Aliases)
+	existed := false
 	if prev == nil {
 		e.Attribution = u.attribution
 	} else {
@@ -255,7 +259,9 @@ func (c *conversionTx) update(node string, u *Update) (Result, error) {
 			return Result{Outcome: Conflict, Seq: prev.seq}, nil
 		}
 	}
-	v.Seq, v.Source, v.Corrections = u.Seq+1, SourceImport, u.Corrections
+	v.Seq = u.Seq + 1
+	v.Source = SourceImport
+	v.Corrections = u.Corrections
 	if change := c.Change; change != nil {
 		v.Import, v.Author = change.ID, change.Name
 		change.Records.Kind = HistoryKind

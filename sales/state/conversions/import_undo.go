@@ -103,7 +103,10 @@ func (u *Undo) revert(e *Entry) *Update {
 		u.Skipped++
 		return nil
 	}
-	update.Status, update.Payout, update.Currency, update.Withdrawn = before.Status, before.Payout, before.Currency, before.Withdrawn
+	update.Status = before.Status
+	update.Payout = before.Payout
+	update.Currency = before.Currency
+	update.Withdrawn = before.Withdrawn
 	return update
 }
 

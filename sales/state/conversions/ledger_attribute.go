@@ -168,7 +168,10 @@ func (l *ledgerTx) attribute(v *Lookup, queues []byte) error {
 	guessed := old.Doubts&ClickLost != 0 && v.Click != ClickUnknown && (old.Commission == nil || old.Commission.Decision == Undecided)
 	switch {
 	case old.Assigned:
-		e.Partner, e.ByCoupon, e.Assigned, e.Doubts = old.Partner, old.ByCoupon, true, old.Doubts
+		e.Partner = old.Partner
+		e.ByCoupon = old.ByCoupon
+		e.Assigned = true
+		e.Doubts = old.Doubts
 	case old.Partner != "" && !guessed:
 		e.Partner, e.ByCoupon = old.Partner, old.ByCoupon // The partner was certain even without the click.
 		e.Doubts = old.Doubts | v.Doubts&ClickLost

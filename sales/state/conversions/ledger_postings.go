@@ -53,7 +53,9 @@ func (k *postingKind) append(dst []byte) []byte {
 
 func (k *postingKind) decode(b []byte) error {
 	d := record.Decode(b)
-	k.status, k.subtract, k.measure = Status(d.Uvarint("status")), d.Bool("sign"), measure(d.Uvarint("measure"))
+	k.status = Status(d.Uvarint("status"))
+	k.subtract = d.Bool("sign")
+	k.measure = measure(d.Uvarint("measure"))
 	k.scale = uint8(d.Uvarint("scale"))
 	copy(k.currency[:], d.Take(len(k.currency), "currency"))
 	if !k.status.valid() || k.measure >= measureEnd {

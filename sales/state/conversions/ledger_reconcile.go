@@ -63,7 +63,9 @@ func (s *Conversions) ReconcileCarryovers(ctx context.Context) error {
 // missingCarryovers returns, for each link, what its carried entries have and its carryovers lack. It skips a link
 // whose carryovers count more conversions than its entries, because then some entries are gone.
 func (s *Conversions) missingCarryovers(ctx context.Context) (missing []Carryover, err error) {
-	links, reconciled, end := map[uint64]*Carryover{}, map[uint64]bool{}, time.Time{}
+	links := map[uint64]*Carryover{}
+	reconciled := map[uint64]bool{}
+	end := time.Time{}
 	if err := s.log.View(func(tx *bbolt.Tx) error {
 		return viewLedger(tx).eachCarryover(func(_ []byte, c *Carryover) {
 			if links[c.Link] == nil {
@@ -108,7 +110,9 @@ func (s *Conversions) missingCarryovers(ctx context.Context) (missing []Carryove
 
 // subtract subtracts the counts and revenue of o from c.
 func (c *Carryover) subtract(o *Carryover) {
-	c.Leads, c.Sales, c.Rejected = c.Leads-o.Leads, c.Sales-o.Sales, c.Rejected-o.Rejected
+	c.Leads = c.Leads - o.Leads
+	c.Sales = c.Sales - o.Sales
+	c.Rejected = c.Rejected - o.Rejected
 	for currency, amount := range o.Revenue {
 		c.Revenue[currency] = c.Revenue[currency].Sub(amount)
 	}

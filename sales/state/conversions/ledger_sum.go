@@ -21,8 +21,13 @@ func (s *Conversions) SumConversions(ctx context.Context, f Filter) (*Totals, er
 	if f.Order != "" || f.ClickID != "" || f.InReview || !f.Until.IsZero() && !first.Before(end) {
 		return totals, s.sumEntries(ctx, f, totals)
 	}
-	before, within, after := f, f, f
-	before.Until, within.Since, within.Until, after.Since = first, first, end, end
+	before := f
+	within := f
+	after := f
+	before.Until = first
+	within.Since = first
+	within.Until = end
+	after.Since = end
 	consistent, err := s.sumBlocks(ctx, within, totals)
 	if err == nil && !consistent {
 		*totals = Totals{}

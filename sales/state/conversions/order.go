@@ -162,10 +162,14 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 		doubts |= r.Doubts
 	}
 	if r.Assigned {
-		e.Partner, e.Assigned, doubts = r.CouponPartner, true, doubts&orderDoubts
+		e.Partner = r.CouponPartner
+		e.Assigned = true
+		doubts = doubts & orderDoubts
 	}
 	edited := e.addAliases([]string{r.Order.Number}) || r.Assigned || e.Order != r.Order || !e.FirstOrder.Equal(r.FirstOrder) || doubts != e.Doubts
-	e.Order, e.FirstOrder, e.Doubts = r.Order, r.FirstOrder, doubts
+	e.Order = r.Order
+	e.FirstOrder = r.FirstOrder
+	e.Doubts = doubts
 	v := r.entryVersion()
 	v.Rejection = r.Rejection
 	if prev != nil {
@@ -224,7 +228,9 @@ func (t *OrderTx) Withdraw(clickID, txID string, at time.Time) error {
 	if old == nil || err != nil || old.Current().Withdrawn {
 		return err
 	}
-	c.Currency, c.Domain, c.Slug = prev.Currency, e.Domain, e.Slug
+	c.Currency = prev.Currency
+	c.Domain = e.Domain
+	c.Slug = e.Slug
 	return t.addVersion(&c, c.entryVersion(), prev, old, e)
 }
 
@@ -274,6 +280,8 @@ func (t *OrderTx) publishVersion(p *Pending, v EntryVersion, prev *storedVersion
 		return err
 	}
 	t.booked++
-	p.Seq, p.Clicked, p.AfterOffset = v.Seq, e.Clicked, t.afterOffset
+	p.Seq = v.Seq
+	p.Clicked = e.Clicked
+	p.AfterOffset = t.afterOffset
 	return t.c.publish(t.node, p, prev)
 }

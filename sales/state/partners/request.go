@@ -128,7 +128,9 @@ func (p *Partner) validateRequest() error {
 	}
 	seen := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(p.Headers)) {
-		value, canonical, limit := p.Headers[name], textproto.CanonicalMIMEHeaderKey(name), maxHeaderValue
+		value := p.Headers[name]
+		canonical := textproto.CanonicalMIMEHeaderKey(name)
+		limit := maxHeaderValue
 		if strings.HasPrefix(value, link.EncryptedSecret) {
 			limit *= 2
 		}

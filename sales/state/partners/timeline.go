@@ -85,7 +85,9 @@ func decodeSelection(body []byte) (*Partner, error) {
 
 // recordPartner keeps the selection of old, if next has another one. Either may be nil.
 func recordPartner(tx *module.Tx, at module.Stamp, name string, old, next *Partner) error {
-	b, key, former := timelineOf(tx.Bolt), append(timelineKey(keyFormerPartner, micros(at.Time)), name...), encodeSelection(old)
+	b := timelineOf(tx.Bolt)
+	key := append(timelineKey(keyFormerPartner, micros(at.Time)), name...)
+	former := encodeSelection(old)
 	if bytes.Equal(former, encodeSelection(next)) || b.Get(key) != nil {
 		return nil
 	}

@@ -171,7 +171,9 @@ func (v view) balance(partner string, now time.Time) (Balance, error) {
 	if err != nil {
 		return b, err
 	}
-	b.Payable, b.Held, b.Payout = payable, held.sum(), reserved.payout
+	b.Payable = payable
+	b.Held = held.sum()
+	b.Payout = reserved.payout
 	if len(months) > 0 {
 		if b.Restore, err = v.restoreSince(partner, slices.Min(slices.Collect(maps.Keys(months)))); err != nil {
 			return b, err

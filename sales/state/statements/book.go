@@ -65,7 +65,10 @@ func Book(tx *module.Tx, s *Sale) (err error) {
 		l := &lines[i]
 		due, hold := l.Due, s.Hold
 		if !v.isPaid(s.Partner, l.month) {
-			next.month, joined, due, hold = l.month, true, s.Due, unpaidHold
+			next.month = l.month
+			joined = true
+			due = s.Due
+			hold = unpaidHold
 		} else if !joined {
 			next.month = max(next.month, l.month)
 		}
@@ -113,7 +116,9 @@ func differences(lines []Line, total Amounts) []Amounts {
 			i, list = 0, slices.Insert(list, 0, Amounts{Currency: l.Currency, CommissionCurrency: l.CommissionCurrency})
 		}
 		a := &list[i]
-		a.Sales, a.Revenue, a.Commission = a.Sales-l.Sales, a.Revenue.Sub(l.Revenue), a.Commission.Sub(l.Commission)
+		a.Sales = a.Sales - l.Sales
+		a.Revenue = a.Revenue.Sub(l.Revenue)
+		a.Commission = a.Commission.Sub(l.Commission)
 	}
 	return slices.DeleteFunc(list, func(a Amounts) bool { return a.Sales == 0 && a.Revenue.IsZero() && a.Commission.IsZero() })
 }

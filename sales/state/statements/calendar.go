@@ -148,7 +148,9 @@ func (v view) changeMonths(tx *module.Tx, partner string, from, to calendar) err
 			if err := v.move(tx, partner, m, target, func(key, body []byte, _ *packedLine) (bool, error) {
 				l, err := decodeLine(key, body)
 				if !started || l.sale != sale {
-					started, sale, moves = true, l.sale, from.monthOf(l.Time) == m && to.monthOf(l.Time) == target
+					started = true
+					sale = l.sale
+					moves = from.monthOf(l.Time) == m && to.monthOf(l.Time) == target
 				}
 				return moves, err
 			}); err != nil {

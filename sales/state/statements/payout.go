@@ -192,7 +192,10 @@ func (c ClosePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (modul
 	case p.Status != PayoutPending:
 		return refusePayout("the payout %s was marked as %s by %s at %s", p.ID, p.Status, p.ClosedBy, p.ClosedAt.Format(time.RFC3339))
 	}
-	p.Status, p.ClosedBy, p.ClosedAt, p.Reference = c.Status, c.By, at.Time, c.Reference
+	p.Status = c.Status
+	p.ClosedBy = c.By
+	p.ClosedAt = at.Time
+	p.Reference = c.Reference
 	for _, it := range p.Items {
 		if p.Status == PayoutPaid {
 			if err := v.payReserved(tx, it.Partner, p); err != nil {

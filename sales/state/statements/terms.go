@@ -61,7 +61,9 @@ func termsKey(partner string, at time.Time) []byte {
 // attributed later gets the terms of its own time. Nil terms mean no commission. ChangeTerms does
 // nothing if the terms are equal. It must be called while a command is applied.
 func ChangeTerms(tx *module.Tx, partner string, from, to *commission.Terms, at time.Time) error {
-	v, key, body := viewOf(tx.Bolt), termsKey(partner, at), appendFormerTerms(nil, from)
+	v := viewOf(tx.Bolt)
+	key := termsKey(partner, at)
+	body := appendFormerTerms(nil, from)
 	if bytes.Equal(body, appendFormerTerms(nil, to)) || v.Get(key) != nil {
 		return nil
 	}

@@ -53,8 +53,12 @@ type Totals struct {
 // Add adds other to t.
 func (t *Totals) Add(other *Totals) {
 	t.Lines, t.Sales = t.Lines+other.Lines, t.Sales+other.Sales
-	t.Revenue, t.Commission, t.InReview = t.Revenue.Add(other.Revenue), t.Commission.Add(other.Commission), t.InReview.Add(other.InReview)
-	t.Held, t.Payable, t.Paid = t.Held.Add(other.Held), t.Payable.Add(other.Payable), t.Paid.Add(other.Paid)
+	t.Revenue = t.Revenue.Add(other.Revenue)
+	t.Commission = t.Commission.Add(other.Commission)
+	t.InReview = t.InReview.Add(other.InReview)
+	t.Held = t.Held.Add(other.Held)
+	t.Payable = t.Payable.Add(other.Payable)
+	t.Paid = t.Paid.Add(other.Paid)
 }
 
 // totals adds up a statement at the given time.
@@ -72,7 +76,9 @@ func (v view) totals(partner string, m Month, now time.Time) (t Totals, err erro
 		commission[hold].add(&p.commission)
 		return true, nil
 	})
-	t.Revenue, t.InReview, t.Payable = revenue.sum(), commission[HoldReview].sum(), commission[NotHeld].sum()
+	t.Revenue = revenue.sum()
+	t.InReview = commission[HoldReview].sum()
+	t.Payable = commission[NotHeld].sum()
 	t.Held = commission[HoldPeriod].sum().Add(commission[HoldClick].sum()).Add(t.InReview)
 	t.Commission = t.Commission.Add(t.Held).Add(t.Payable)
 	if paid {
@@ -106,7 +112,9 @@ func (a *accumulator) add(amount *packedAmount) {
 		a.large = a.large.Add(Money{string(amount.currency[:]): d})
 		return
 	}
-	units, sign, scale := int64(0), int64(1), 0
+	units := int64(0)
+	sign := int64(1)
+	scale := 0
 	for i, c := range amount.text {
 		switch c {
 		case '-':

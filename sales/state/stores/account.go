@@ -62,7 +62,9 @@ func (a *account) advance(s *Snapshot) {
 	// A refund is first of all for what has left the order, now or earlier.
 	if refunded && change.money.IsNegative() {
 		returned := change.share(decimal.Max(change.money, refund.Neg()))
-		a.kept, change, refund = a.kept.plus(returned), change.minus(returned), refund.Add(returned.money)
+		a.kept = a.kept.plus(returned)
+		change = change.minus(returned)
+		refund = refund.Add(returned.money)
 	}
 	if a.open = a.open.plus(change); refund.IsPositive() && a.open.money.IsNegative() {
 		owed := a.open.share(decimal.Max(a.open.money, refund.Neg()))

@@ -60,8 +60,13 @@ const resultInReview = 2
 
 func readResult(d *record.Decoder) (r Result) {
 	r.Outcome, r.Status = Outcome(readByte(d, "outcome")), conversions.Status(readByte(d, "status"))
-	r.Order, r.Number, r.Payout, r.Currency = d.String("order"), d.String("order number"), money.Amount(d.String("revenue")), d.String("currency")
-	r.ClickID, r.Coupon, r.Partner = d.String("click id"), d.String("coupon"), d.String("partner")
+	r.Order = d.String("order")
+	r.Number = d.String("order number")
+	r.Payout = money.Amount(d.String("revenue"))
+	r.Currency = d.String("currency")
+	r.ClickID = d.String("click id")
+	r.Coupon = d.String("coupon")
+	r.Partner = d.String("partner")
 	r.Renewal = d.Bool("renewal")
 	flags := readByte(d, "refund")
 	r.Refunded, r.InReview = flags&1 != 0, flags&resultInReview != 0

@@ -94,7 +94,9 @@ func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 		}
 	}
 	kept := &orders[keep]
-	merged.clickID, merged.txID, merged.booked = kept.clickID, kept.txID, kept.booked
+	merged.clickID = kept.clickID
+	merged.txID = kept.txID
+	merged.booked = kept.booked
 	return namedOrder{kept.id, merged}, nil
 }
 
@@ -147,6 +149,8 @@ func (m *merger) dropPart(id string) (Result, error) {
 // withdraw takes back the conversion that was booked for o.
 func (m *merger) withdraw(o *order) error {
 	err := m.ledger.Withdraw(o.clickID, o.txID, m.update.Received)
-	o.clickID, o.txID, o.booked = "", "", conversions.Version{}
+	o.clickID = ""
+	o.txID = ""
+	o.booked = conversions.Version{}
 	return err
 }

@@ -157,6 +157,9 @@ func (u Update) withoutDetails() Update {
 	}
 	p := &u.Payment
 	u.Payment = Payment{ID: p.ID, Charged: p.Charged, Refunded: p.Refunded, Currency: p.Currency, Lost: p.Lost || len(p.Disputes) > 0}
-	u.Snapshot.Details, u.Trash, u.Part, u.BoughtBy = Details{}, 0, false, ""
+	u.Snapshot.Details = Details{}
+	u.Trash = 0
+	u.Part = false
+	u.BoughtBy = ""
 	return u
 }

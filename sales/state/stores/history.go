@@ -48,7 +48,9 @@ func (o *order) mergeDetails(u *Update) {
 		o.details.noteCoupon(&o.own)
 		if s := &o.snapshot; s.Stage == 0 && s.Status == conversions.Sale && o.own.Coupon != "" {
 			// The order was sold before the upgrade, and keeps that coupon.
-			o.details.paid, o.details.paidAt, o.details.paidCoupons = true, s.Rank, HashCoupons(o.own.Coupon)
+			o.details.paid = true
+			o.details.paidAt = s.Rank
+			o.details.paidCoupons = HashCoupons(o.own.Coupon)
 		}
 	}
 	o.details.note(&u.Snapshot)
@@ -69,7 +71,9 @@ func (o *orderDetails) note(s *Snapshot) {
 		return
 	}
 	if at := cmp.Or(s.PaidAt, s.Rank); !o.paid || cmp.Or(cmp.Compare(at, o.paidAt), cmp.Compare(s.Coupons, o.paidCoupons)) < 0 {
-		o.paid, o.paidAt, o.paidCoupons = true, at, s.Coupons
+		o.paid = true
+		o.paidAt = at
+		o.paidCoupons = s.Coupons
 	}
 	if s.Status != conversions.Rejected && s.PaidAt == 0 {
 		o.addState(*s)
@@ -188,9 +192,14 @@ func (o *orderDetails) read(d *record.Decoder) {
 		s.Details = readDetails(d)
 		o.states = append(o.states, state{s, s.Rank + d.Varint("rank")})
 	}
-	o.promised, o.waited, o.paid = d.Bool("promise"), d.Bool("late payment"), d.Bool("payment")
+	o.promised = d.Bool("promise")
+	o.waited = d.Bool("late payment")
+	o.paid = d.Bool("payment")
 	o.firstPayment, o.lateCoupon = d.Bool("first payment"), d.Bool("late coupon")
-	o.paidAt, o.paidCoupons, o.trashed, o.restored = d.Varint("time of payment"), d.String("coupons"), d.Time("time"), d.Time("time")
+	o.paidAt = d.Varint("time of payment")
+	o.paidCoupons = d.String("coupons")
+	o.trashed = d.Time("time")
+	o.restored = d.Time("time")
 	for range d.Count("number of coupons") {
 		o.coupons = append(o.coupons, ownedCoupon{d.String("coupon"), d.String("partner")})
 	}

@@ -212,7 +212,9 @@ func (m *merger) hasLateCoupon(o *order) (bool, error) {
 // order is rejected, compute also returns why. These are the rules of [module.LevelLedger].
 func (m *merger) compute(o *order) (conversions.Version, conversions.Reason, error) {
 	s := &o.snapshot
-	status, reason, total := s.Status, s.Reason, s.Total.Decimal()
+	status := s.Status
+	reason := s.Reason
+	total := s.Total.Decimal()
 	var refunded money.Decimal
 	for _, id := range o.payments {
 		var p payment
@@ -234,7 +236,9 @@ func (m *merger) compute(o *order) (conversions.Version, conversions.Reason, err
 	case status == conversions.Rejected:
 		revenue = money.Decimal{}
 	case refunded.IsPositive() && refunded.Cmp(total) >= 0:
-		status, reason, revenue = conversions.Rejected, conversions.ReasonRefunded, money.Decimal{}
+		status = conversions.Rejected
+		reason = conversions.ReasonRefunded
+		revenue = money.Decimal{}
 	case refunded.IsPositive():
 		revenue = revenue.Mul(total.Sub(refunded)).DivRound(total, scale)
 	}
@@ -266,7 +270,9 @@ func (m *merger) book(o *order, r *Result, reason conversions.Reason) error {
 	if err != nil {
 		return err
 	}
-	o.clickID, o.txID, o.booked = e.ClickID, e.TxID, r.Version
+	o.clickID = e.ClickID
+	o.txID = e.TxID
+	o.booked = r.Version
 	switch current := e.Current(); {
 	case changed:
 		r.Outcome = Booked
@@ -275,7 +281,9 @@ func (m *merger) book(o *order, r *Result, reason conversions.Reason) error {
 	default:
 		r.Outcome = Unchanged
 	}
-	r.Partner, r.Refunded, r.InReview = e.Partner, !e.Current().Refund.IsZero(), m.detailed && e.InReview()
+	r.Partner = e.Partner
+	r.Refunded = !e.Current().Refund.IsZero()
+	r.InReview = m.detailed && e.InReview()
 	switch a := m.assign; {
 	case a == nil:
 		return nil
@@ -298,7 +306,9 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon, BoughtBy: o.boughtBy}, credit.Partner
 	var decided *conversions.Entry
 	if m.detailed {
-		report.Doubts, report.FollowsCoupon, report.Inherits = m.doubtsOf(o, &r.Version), true, o.renewal
+		report.Doubts = m.doubtsOf(o, &r.Version)
+		report.FollowsCoupon = true
+		report.Inherits = o.renewal
 		if report.LateCoupon, err = m.hasLateCoupon(o); err == nil {
 			var doubts conversions.Doubts
 			decided, doubts, err = m.decidedEntry(o, r, click.ID)
@@ -314,7 +324,9 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 		}
 		click, txID = Click{ID: decided.ClickID, Time: decided.Clicked, Domain: decided.Domain, Slug: decided.Slug}, decided.TxID
 	case click.ID == "" && m.assign != nil:
-		click, report.Assigned, report.CouponPartner = placeholder(), true, m.assign.Partner
+		click = placeholder()
+		report.Assigned = true
+		report.CouponPartner = m.assign.Partner
 	}
 	report.Conversion = click.conversion(txID, r.Version)
 	report.Reported = u.Received

@@ -52,7 +52,9 @@ const maxReversals = 16
 // merge adds what q knows about the payment to p.
 func (p *Payment) merge(q *Payment) {
 	if q.Refunded.Compare(p.Refunded) > 0 {
-		p.Charged, p.Refunded, p.Currency = q.Charged, q.Refunded, q.Currency
+		p.Charged = q.Charged
+		p.Refunded = q.Refunded
+		p.Currency = q.Currency
 	}
 	p.Lost, p.Captured = p.Lost || q.Lost, p.Captured || q.Captured
 	if p.Charged == "" && q.Captured {
@@ -124,7 +126,9 @@ func (p *Payment) appendDetails(dst []byte) []byte {
 }
 
 func (p *Payment) readDetails(d *record.Decoder) {
-	p.Captured, p.Latest, p.LatestAt = d.Bool("capture"), money.Amount(d.String("refunds")), d.Varint("time of the refunds")
+	p.Captured = d.Bool("capture")
+	p.Latest = money.Amount(d.String("refunds"))
+	p.LatestAt = d.Varint("time of the refunds")
 	for range d.Count("number of disputes") {
 		p.Disputes = append(p.Disputes, Dispute{ID: d.String("dispute"), Amount: money.Amount(d.String("amount")), Currency: d.String("currency")})
 	}

@@ -70,7 +70,9 @@ func (s *subscription) read(d *record.Decoder) {
 		firstRenewal: d.Time("time of a renewal"), lastOrder: d.Time("time of an order"), members: readList(d, "orders"),
 	}
 	if s.detailed = len(d.Rest()) > 0; s.detailed {
-		s.waited, s.started, s.freeStart = d.Bool("late payment"), d.Bool("start"), d.Bool("free trial")
+		s.waited = d.Bool("late payment")
+		s.started = d.Bool("start")
+		s.freeStart = d.Bool("free trial")
 		s.firstPaid, s.sincePaid = d.Time("time of a payment"), d.Time("time of a payment")
 	}
 }
@@ -183,7 +185,9 @@ func (m *merger) offer(s *subscription, role Role, o *order) (changed bool) {
 		// The discount and the first invoice each have a part of the credit.
 		before, late := s.credit, o.own
 		if changed = o.placed.Before(s.since); changed {
-			s.credit, s.since, late = o.own, o.placed, before
+			s.credit = o.own
+			s.since = o.placed
+			late = before
 		}
 		if s.credit.Coupon != "" {
 			late.Coupon = ""
@@ -203,7 +207,10 @@ func (s *subscription) offerPaid(o *order) (changed bool) {
 	case !o.completed():
 		return false
 	case s.credit.IsZero(), !same && paid.Before(cmp.Or(s.sincePaid, s.since)), same && o.own.Coupon != s.credit.Coupon:
-		s.credit, s.since, s.sincePaid, s.waited = o.own, o.placed, paid, o.details.waited
+		s.credit = o.own
+		s.since = o.placed
+		s.sincePaid = paid
+		s.waited = o.details.waited
 		return true
 	case same:
 		changed = o.details.waited && (!s.waited || paid.Before(s.sincePaid))

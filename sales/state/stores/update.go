@@ -130,7 +130,9 @@ func (c *Credit) merge(other *Credit) (changed bool) {
 		c.Click, changed = other.Click, true
 	}
 	if other.Coupon != "" && (c.Coupon == "" || other.Coupon < c.Coupon) {
-		c.Coupon, c.Partner, changed = other.Coupon, other.Partner, true
+		c.Coupon = other.Coupon
+		c.Partner = other.Partner
+		changed = true
 	}
 	return changed
 }
@@ -225,7 +227,9 @@ func readSnapshot(d *record.Decoder) (s Snapshot) {
 		d.Fail("reason")
 	}
 	if s.Status != 0 {
-		s.Rank, s.Revenue, s.Total = d.Varint("rank"), money.Amount(d.String("revenue")), money.Amount(d.String("total"))
+		s.Rank = d.Varint("rank")
+		s.Revenue = money.Amount(d.String("revenue"))
+		s.Total = money.Amount(d.String("total"))
 		s.Currency, s.Number = d.String("currency"), d.String("order number")
 	}
 	return s

@@ -33,9 +33,13 @@ func (o *shopifyOrder) snapshot(a *amountReader) stores.Snapshot {
 			s.Stage = stores.Unsettled
 		}
 	case s.Canceled || status == "voided":
-		s.Status, s.Reason, s.Stage = conversions.Rejected, conversions.ReasonCanceled, stores.Unpaid
+		s.Status = conversions.Rejected
+		s.Reason = conversions.ReasonCanceled
+		s.Stage = stores.Unpaid
 	case status == "expired":
-		s.Status, s.Reason, s.Stage = conversions.Rejected, conversions.ReasonPaymentFailed, stores.Unpaid
+		s.Status = conversions.Rejected
+		s.Reason = conversions.ReasonPaymentFailed
+		s.Stage = stores.Unpaid
 	default:
 		s.Status, s.Stage = conversions.Lead, stores.Unpaid
 	}
@@ -54,7 +58,9 @@ func (o *shopifyOrder) snapshot(a *amountReader) stores.Snapshot {
 			s.Rate = a.amount(inBuyer.DivRound(inShop, rateDecimals))
 		}
 	}
-	s.Revenue, s.Total, s.Refunded = a.amount(goods), a.amount(total), a.amount(refunds.paidBack)
+	s.Revenue = a.amount(goods)
+	s.Total = a.amount(total)
+	s.Refunded = a.amount(refunds.paidBack)
 	if s.Stage == stores.Settled && status == "paid" && s.Total.IsZero() && s.Refunded.IsZero() {
 		s.Status = conversions.Lead
 	}
@@ -77,7 +83,10 @@ const rateDecimals = 8
 func (o *shopifyOrder) dropRefunds() {
 	o.Refunds = nil
 	if o.SubtotalSet.inShop(o.Subtotal) != "" {
-		o.CurrentSubtotal, o.CurrentSubtotalSet, o.CurrentTax, o.CurrentTaxSet = o.Subtotal, o.SubtotalSet, o.Tax, o.TaxSet
+		o.CurrentSubtotal = o.Subtotal
+		o.CurrentSubtotalSet = o.SubtotalSet
+		o.CurrentTax = o.Tax
+		o.CurrentTaxSet = o.TaxSet
 	}
 	for i := range o.Items {
 		o.Items[i].CurrentQuantity = ""

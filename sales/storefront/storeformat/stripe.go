@@ -190,7 +190,9 @@ func parseStripe(r *Request, e *Event) error {
 	if err := decode(r.Body, &event); err != nil {
 		return err
 	}
-	e.Type, e.ID, e.Test = string(event.Type), string(event.ID), event.Livemode != nil && !*event.Livemode
+	e.Type = string(event.Type)
+	e.ID = string(event.ID)
+	e.Test = event.Livemode != nil && !*event.Livemode
 	parse := stripeParsers[e.Type]
 	if parse == nil {
 		e.Ignored = unusedType

@@ -38,7 +38,9 @@ func (o *wooOrder) snapshot(a *amountReader) stores.Snapshot {
 		refunds = wooRefunds{} // See [stores.Snapshot.Revenue].
 	}
 	s.Revenue, s.Total = a.amount(goods.Sub(refunds.goods)), a.amount(total.Sub(refunds.itemized))
-	s.Refunded, s.Unexplained, s.Returned = a.amount(refunds.total), a.amount(refunds.total.Sub(refunds.itemized)), a.amount(refunds.goods)
+	s.Refunded = a.amount(refunds.total)
+	s.Unexplained = a.amount(refunds.total.Sub(refunds.itemized))
+	s.Returned = a.amount(refunds.goods)
 	if s.Stage == stores.Settled {
 		s.Due = "0"
 	}
@@ -73,9 +75,13 @@ func (o *wooOrder) setStatus(s *stores.Snapshot) {
 	case o.Status == "refunded":
 		s.Status, s.Reason = conversions.Rejected, conversions.ReasonRefunded
 	case o.Status == "failed": // Some gateways also use this for a lost dispute.
-		s.Status, s.Reason, s.Stage = conversions.Rejected, conversions.ReasonPaymentFailed, stores.Unpaid
+		s.Status = conversions.Rejected
+		s.Reason = conversions.ReasonPaymentFailed
+		s.Stage = stores.Unpaid
 	case o.Status == "trash" || o.Status == "cancelled" && !paid:
-		s.Status, s.Reason, s.Stage = conversions.Rejected, conversions.ReasonCanceled, stores.Unpaid
+		s.Status = conversions.Rejected
+		s.Reason = conversions.ReasonCanceled
+		s.Stage = stores.Unpaid
 	case !paid:
 		s.Status, s.Stage = conversions.Lead, stores.Unpaid
 	case o.Status == "cancelled" || o.Status == "pending" || o.Status == "on-hold": // An order can be edited only in the last two.

@@ -135,10 +135,15 @@ func (l *lease) release(n int64) uint64 {
 // reset empties l and clears its counts for a new session.
 func (l *lease) reset() {
 	l.release(l.left.Load())
-	l.granted, l.returned, l.grantedAtRequest, l.want = 0, 0, 0, 0
+	l.granted = 0
+	l.returned = 0
+	l.grantedAtRequest = 0
+	l.want = 0
 	l.usedReported, l.usedCounted = 0, 0
 	l.visitorsAtSample, l.visitorsAtSweep = l.refusals.Load(), l.refusals.Load()
-	l.target, l.peerLow, l.peerEmpty = l.idleTarget, false, false
+	l.target = l.idleTarget
+	l.peerLow = false
+	l.peerEmpty = false
 	l.needReported.Store(false)
 }
 
@@ -154,14 +159,18 @@ func (l *lease) resumeRequests() {
 // markHot marks an idle lease as hot, and raises its target.
 func (l *lease) markHot(now time.Time) {
 	visitors := l.visitors()
-	l.hot, l.sampledAt, l.visitorsAtSample = true, now, visitors
+	l.hot = true
+	l.sampledAt = now
+	l.visitorsAtSample = visitors
 	l.target = max(l.target, minHotTarget, min(maxTarget, growthFactor*(visitors-l.visitorsAtSweep)))
 }
 
 // updateWant updates l.target and l.want from the visitor rate. It returns the total grant that is
 // needed to avoid refusing visitors soon, or 0 if l has enough clicks.
 func (l *lease) updateWant(now time.Time) (need uint64) {
-	visitors, left, waiting := l.visitors(), uint64(l.left.Load()), uint64(l.waiters.Load())
+	visitors := l.visitors()
+	left := uint64(l.left.Load())
+	waiting := uint64(l.waiters.Load())
 	if elapsed := now.Sub(l.sampledAt); l.hot && elapsed >= minRateWindow {
 		rate := float64(visitors-l.visitorsAtSample) / elapsed.Seconds()
 		l.target = max(l.target, min(maxTarget, uint64(targetSeconds*rate), growthFactor*(visitors-l.visitorsAtSweep)))

@@ -36,7 +36,9 @@ func (m *Manager) Collect(ch chan<- prometheus.Metric) {
 		m.countUsed(l)
 		left += l.left.Load()
 	}
-	sums, links, isSuspended := m.totals, x.live, m.suspended
+	sums := m.totals
+	links := x.live
+	isSuspended := m.suspended
 	m.mu.Unlock()
 
 	gauge := func(d *prometheus.Desc, v float64) {

@@ -14,7 +14,9 @@ import (
 // CIDR notation.
 func Build(t testing.TB, o mmdbwriter.Options, records map[string]mmdbtype.DataType) []byte {
 	t.Helper()
-	o.DatabaseType, o.Description, o.IncludeReservedNetworks = "Test", map[string]string{"en": "for a test"}, true
+	o.DatabaseType = "Test"
+	o.Description = map[string]string{"en": "for a test"}
+	o.IncludeReservedNetworks = true
 	tree, err := mmdbwriter.New(o)
 	if err != nil {
 		t.Fatal(err)
