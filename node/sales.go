@@ -125,8 +125,8 @@ func (n *Node) openLedger() error {
 	}
 	ledger.SetAttributor(n.ledgerKeeper.Attribute)
 	if n.isLeader() && n.store.Status().Links == 0 {
-		_ = ledger.StartLedger(n.ctx)     // The first conversion tries again.
-		_ = n.store.UseCreditLevel(n.ctx) // So does the first partner.
+		_ = ledger.StartLedger(n.ctx)                   // The first conversion tries again.
+		_ = n.store.UseLevel(n.ctx, module.LatestLevel) // So does the keeper.
 	}
 	return nil
 }

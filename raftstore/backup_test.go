@@ -117,7 +117,7 @@ func TestRestoreReportsTheTimeOfTheBackup(t *testing.T) {
 	o := testOptions(t, t.TempDir())
 	o.Now = backupTime
 	from := open(t, o)
-	if err := from.UseCreditLevel(t.Context()); err != nil {
+	if err := from.UseLevel(t.Context(), levelCredit); err != nil {
 		t.Fatal(err)
 	}
 	res, err := open(t, testOptions(t, t.TempDir())).Restore(t.Context(), bytes.NewReader(backup(t, from)))

@@ -62,6 +62,8 @@ func ownKinds() []*kind {
 		define(83, "use credit level", levelCredit, decodeUseCreditLevel, useCreditLevel.apply),
 		define(84, "mark restore", levelCredit, decodeMarkRestore, markRestore.apply, stageable),
 		define(85, "record download", levelCredit, decodeRecordDownload, recordDownload.apply, module.Forwardable),
+
+		define(97, "use accounts level", levelAccounts, decodeUseAccountsLevel, useAccountsLevel.apply),
 	)
 }
 

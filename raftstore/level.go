@@ -21,6 +21,7 @@ const (
 	levelHistory      = module.LevelHistory
 	levelLedger       = module.LevelLedger
 	levelCredit       = module.LevelCredit
+	levelAccounts     = module.LevelAccounts
 
 	// CommandLevel is the highest level that this program supports.
 	CommandLevel = module.LatestLevel + levelsAhead
@@ -86,21 +87,32 @@ func (c putDomain) Level() uint64 {
 // level can no longer open its data.
 func (s *Store) LevelInUse() uint64 { return s.levelInUse.Load() }
 
-// UseCreditLevel moves the cluster to [module.LevelCredit], from which modules learn about changes of links.
-// Versions with a lower level can't open its data afterwards. UseCreditLevel does nothing unless this node
-// is the leader and all members support the level. It fails with a common write error (see [Store.Put]).
-func (s *Store) UseCreditLevel(ctx context.Context) error {
-	if s.levelInUse.Load() >= levelCredit || s.raft.State() != raft.Leader || s.checkMemberLevels(levelCredit) != nil {
+// UseLevel moves the cluster to the given command level, which must be [module.LevelCredit] or higher, so that
+// the rules of that level apply. Versions with a lower level can't open its data afterwards. UseLevel does nothing
+// unless this node is the leader and all members support the level. It fails with a common write error (see
+// [Store.Put]).
+func (s *Store) UseLevel(ctx context.Context, level uint64) error {
+	if s.levelInUse.Load() >= level || s.raft.State() != raft.Leader || s.checkMemberLevels(level) != nil {
 		return nil
 	}
-	_, err := s.propose(ctx, useCreditLevel{})
+	_, err := s.propose(ctx, levelCommands[level])
 	return err
 }
+
+// levelCommands has a command for each level that [Store.UseLevel] accepts.
+var levelCommands = map[uint64]command{levelCredit: useCreditLevel{}, levelAccounts: useAccountsLevel{}}
 
 // useCreditLevel is a no-op of levelCredit.
 type useCreditLevel struct{ noop }
 
 func decodeUseCreditLevel(d *decoder) (useCreditLevel, error) { return useCreditLevel{}, d.Done() }
+
+// useAccountsLevel is a no-op of levelAccounts.
+type useAccountsLevel struct{ noop }
+
+func decodeUseAccountsLevel(d *decoder) (useAccountsLevel, error) {
+	return useAccountsLevel{}, d.Done()
+}
 
 // checkLevel returns an error that wraps [ErrNewerFormat] if the given command level is too new for
 // this program.

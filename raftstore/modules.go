@@ -150,7 +150,7 @@ func (l moduleLog) Supports(level uint64) bool { return l.s.Supports(level) }
 
 func (l moduleLog) LevelInUse() uint64 { return l.s.LevelInUse() }
 
-func (l moduleLog) UseCreditLevel(ctx context.Context) error { return l.s.UseCreditLevel(ctx) }
+func (l moduleLog) UseLevel(ctx context.Context, level uint64) error { return l.s.UseLevel(ctx, level) }
 
 func (l moduleLog) BeginImport(ctx context.Context) (context.Context, uint64, error) {
 	return l.s.BeginImport(ctx)

@@ -48,6 +48,7 @@ func TestScenario(t *testing.T) {
 	first.repeatedPostbacks()
 	first.salesAndOrders(200)
 	first.laterOperations()
+	check(first.s.UseLevel(first.ctx, levelAccounts))
 	first.salesAndOrders(100)
 	first.imports()
 	first.erasure()
@@ -57,6 +58,7 @@ func TestScenario(t *testing.T) {
 	first.expiry()
 	first.finish("")
 
+	check(second.s.UseLevel(second.ctx, levelAccounts))
 	must(second.s.Restore(second.ctx, bytes.NewReader(saved)))
 	second.salesAndOrders(60)
 	second.finish("-restored")

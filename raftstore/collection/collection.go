@@ -6,7 +6,7 @@
 //
 //	var offers = &collection.Type[Offer]{
 //		Noun: "offer", Plural: "offers", Max: 1000, Validate: validate,
-//		Bucket: module.Bucket{Number: 37, Name: "offers", Level: module.LevelCredit},
+//		Bucket: module.Bucket{Number: 60, Name: "offers", Level: module.LevelAccounts},
 //		Of:     module.Of[*collection.Collection[Offer]],
 //	}
 //
@@ -15,7 +15,7 @@
 //	func init() {
 //		module.Register(offers.AddTo(module.Module{
 //			New:   func(log module.Log) any { return offers.New(log, nil) },
-//			Kinds: []module.Kind{offers.Kind(100)},
+//			Kinds: []module.Kind{offers.Kind(150)},
 //		}))
 //	}
 //

@@ -40,10 +40,11 @@ const (
 	LevelTracking = 3 // click ID keys, bans, click limits and conversions; the first release
 	LevelHistory  = 4 // history, partners and costs; the second release
 	LevelLedger   = 5 // the ledger of sales, copies of click data and erasure orders; the third release
-	LevelCredit   = 6 // credit by the time of the click, and the other additions since the third release
+	LevelCredit   = 6 // credit by the time of the click, payouts and Managers; release 0.4.0
+	LevelAccounts = 7 // partners' accounts, and the other additions of release 0.5.0
 
 	// LatestLevel is the highest level that this program supports.
-	LatestLevel = LevelCredit
+	LatestLevel = LevelAccounts
 )
 
 // A Kind describes one type of command. Create it with [Define].

@@ -76,8 +76,9 @@ type Log interface {
 	Supports(level uint64) bool
 	// LevelInUse returns the highest level of any command that this node has applied.
 	LevelInUse() uint64
-	// UseCreditLevel moves the cluster to [LevelCredit], if this node is the leader and all members support it.
-	UseCreditLevel(ctx context.Context) error
+	// UseLevel moves the cluster to the given level, which must be [LevelCredit] or higher, if this node is the
+	// leader and all members support it.
+	UseLevel(ctx context.Context, level uint64) error
 	// BeginImport starts a change in the history, and returns its ID and a context whose writes join it.
 	// The ID is 0 if changes are not being recorded.
 	BeginImport(ctx context.Context) (_ context.Context, change uint64, err error)

@@ -28,7 +28,7 @@ import (
 type Store interface {
 	credit.Store
 	Settings() link.Settings
-	UseCreditLevel(ctx context.Context) error
+	UseLevel(ctx context.Context, level uint64) error
 }
 
 // Ledger is the subset of [conversions.Conversions] that a Keeper uses.
@@ -139,8 +139,11 @@ func (k *Keeper) lead(ctx context.Context) error {
 	if err := k.Ledger.FinishMigration(ctx); err != nil {
 		return err
 	}
-	if !k.Postpone(module.LevelCredit) {
-		if err := k.Store.UseCreditLevel(ctx); err != nil {
+	for level := uint64(module.LevelCredit); level <= module.LatestLevel; level++ {
+		if k.Postpone(level) {
+			break
+		}
+		if err := k.Store.UseLevel(ctx, level); err != nil {
 			return err
 		}
 	}

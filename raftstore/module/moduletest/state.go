@@ -153,8 +153,8 @@ func (s *State) LevelInUse() uint64 { return s.InUse }
 // Level implements [module.State].
 func (s *State) Level() uint64 { return s.InUse }
 
-// UseCreditLevel implements [module.Log]. It does nothing.
-func (s *State) UseCreditLevel(context.Context) error { return nil }
+// UseLevel implements [module.Log]. It does nothing.
+func (s *State) UseLevel(context.Context, uint64) error { return nil }
 
 // BeginImport implements [module.Log], for a cluster that keeps no history.
 func (s *State) BeginImport(ctx context.Context) (context.Context, uint64, error) { return ctx, 0, nil }

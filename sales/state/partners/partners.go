@@ -96,7 +96,7 @@ func (p *Partners) Partners() map[string]Entry { return p.all.All() }
 // PutPartner creates or replaces a partner; see [collection.Collection.Put].
 func (p *Partners) PutPartner(ctx context.Context, name string, v Partner, pre module.Precondition) (created bool, index uint64, err error) {
 	// An upgraded node may have postponed the level from which the timeline is written.
-	if err := p.log.UseCreditLevel(ctx); err != nil {
+	if err := p.log.UseLevel(ctx, module.LevelCredit); err != nil {
 		return false, 0, err
 	}
 	return p.all.Put(ctx, name, v, pre)
