@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"turnout/admin/api"
-	"turnout/sales/state/conversions"
 )
 
 // maxClicks is the maximum number of records per node in one response.
@@ -107,7 +106,7 @@ type ledgerTotal struct {
 	Unlogged  uint64    `json:"unlogged"`
 	Uncertain [2]uint64 `json:"uncertain"`
 
-	Conversions conversions.Counts `json:"conversions"`
+	Conversions api.ConversionCounts `json:"conversions"`
 }
 
 func (s *Server) getLedger(w *response, r *request) error {

@@ -143,7 +143,7 @@ func (n *Node) ledger() api.Ledger {
 	if err != nil {
 		n.logger.Warn("conversions can't be counted", "error", err)
 	}
-	return api.Ledger{Node: n.id, Counts: c, Sinks: statuses, Conversions: counts}
+	return api.Ledger{Node: n.id, Counts: c, Sinks: statuses, Conversions: api.ConversionCounts(counts)}
 }
 
 // clickStatus returns the click log's counts and the status of each sink. All numbers refer to the

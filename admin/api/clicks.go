@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"turnout/clicklog"
-	"turnout/sales/state/conversions"
 )
 
 // A ClickID is the decoded content of a click ID, and the result of verifying it.
@@ -29,5 +28,13 @@ type Ledger struct {
 	Node string `json:"node"`
 	clicklog.Counts
 	Sinks       []clicklog.SinkStatus `json:"sinks"`
-	Conversions conversions.Counts    `json:"conversions"`
+	Conversions ConversionCounts      `json:"conversions"`
+}
+
+// ConversionCounts are the versions of conversions that a node has accepted, written to its click log, and not
+// written yet.
+type ConversionCounts struct {
+	Accepted uint64 `json:"accepted"`
+	Logged   uint64 `json:"booked"`
+	Waiting  uint64 `json:"waiting"`
 }

@@ -13,8 +13,6 @@ import (
 	"turnout/internal/money"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
-	"turnout/sales/state/commission"
-	"turnout/sales/state/partners"
 )
 
 // A Scope is a permission that a token can have.
@@ -119,29 +117,6 @@ type Token struct {
 	Postback *PostbackBinding `json:"postback,omitempty"` // nil if postbacks are unrestricted
 
 	Partner string `json:"partner,omitempty"` // name of the partner whose data alone the token can see
-}
-
-// A PartnerProfile holds the settings of a partner that the partner's own tokens may see.
-type PartnerProfile struct {
-	Name   string            `json:"name"`
-	Tags   []string          `json:"tags"`
-	Links  []string          `json:"links"`
-	Params map[string]string `json:"params"`
-
-	Coupons    []string          `json:"coupons"`
-	Commission *commission.Terms `json:"commission"` // nil if the partner earns none
-
-	DisplayName string `json:"display_name,omitempty"`
-}
-
-// ProfileOf returns the profile of a partner. It omits the settings of outgoing postbacks, which can
-// contain secrets, and the email address, payout details and note.
-func ProfileOf(e *partners.Entry) *PartnerProfile {
-	p := &e.Value
-	return &PartnerProfile{
-		Name: e.Name, DisplayName: p.DisplayName, Tags: p.Tags, Links: p.Links, Params: p.Params,
-		Coupons: append([]string{}, p.Coupons...), Commission: p.Terms(),
-	}
 }
 
 // A PostbackBinding restricts the conversions that a token may report. Empty fields are omitted
