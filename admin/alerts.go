@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/stats"
 )
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/session"
 	"turnout/admin/sso"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

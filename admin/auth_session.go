@@ -7,10 +7,11 @@ import (
 	"net/url"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/session"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/module"
+	"turnout/sales/salesapi"
 )
 
 // sessionCookie is the name of the cookie that holds a console user's token or session. It is HttpOnly
@@ -65,7 +66,7 @@ type sessionResponse struct {
 	Tags    []string `json:"tags,omitempty"`
 	Domains []string `json:"domains,omitempty"`
 
-	Partner *api.PartnerProfile `json:"partner,omitempty"` // nil unless the token is bound to a partner
+	Partner *salesapi.PartnerProfile `json:"partner,omitempty"` // nil unless the token is bound to a partner
 }
 
 // A sessionPerson describes a user as the provider has reported them.
@@ -227,7 +228,7 @@ func (s *Server) describeCaller(w *response, r *request) error {
 		it.Tags, it.Domains = b.Tags, b.Domains
 	}
 	if e, ok := s.opts.Partners.Partners()[r.caller.partner()]; ok {
-		it.Partner = api.ProfileOf(&e)
+		it.Partner = salesapi.ProfileOf(&e)
 	}
 	if session := r.caller.session; session != nil {
 		it.Person = &sessionPerson{Name: session.Name, Email: session.Email}

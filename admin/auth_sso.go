@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/sso"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

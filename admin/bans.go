@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/units"
 	"turnout/raftstore"
 	"turnout/raftstore/state/bans"

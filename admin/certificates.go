@@ -4,7 +4,7 @@ import (
 	"errors"
 	"net/http"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 )
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/module"

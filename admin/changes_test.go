@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 func listChanges(t *testing.T, a *testServer, token string) []api.Change {

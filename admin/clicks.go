@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // maxClicks is the maximum number of records per node in one response.

@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

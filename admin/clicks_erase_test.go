@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

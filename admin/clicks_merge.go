@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // missingHeader lists the nodes that are missing from a streamed response.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/units"
 	"turnout/raftstore"
 )

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

@@ -17,7 +17,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/docs"
 )
 

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/internal/money"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
@@ -171,8 +172,8 @@ func (s *Server) parseLinkSelection(r *request) (selects func(number uint64) boo
 }
 
 // conversionPage returns up to limit conversions that match q and that the caller may see.
-func (s *Server) conversionPage(r *request, q conversionQuery, cursor string, limit int) (api.ConversionPage, error) {
-	page, view := api.ConversionPage{Conversions: []api.Conversion{}}, s.newConversionView(r)
+func (s *Server) conversionPage(r *request, q conversionQuery, cursor string, limit int) (salesapi.ConversionPage, error) {
+	page, view := salesapi.ConversionPage{Conversions: []salesapi.Conversion{}}, s.newConversionView(r)
 	if !view.restrict(&q.filter, r) {
 		return page, nil
 	}
@@ -187,14 +188,14 @@ func (s *Server) conversionPage(r *request, q conversionQuery, cursor string, li
 }
 
 // conversionTotals sums up the conversions that match q and that the caller may see.
-func (s *Server) conversionTotals(r *request, q conversionQuery) (_ *api.ConversionTotals, err error) {
+func (s *Server) conversionTotals(r *request, q conversionQuery) (_ *salesapi.ConversionTotals, err error) {
 	t := new(conversions.Totals)
 	if s.newConversionView(r).restrict(&q.filter, r) {
 		if t, err = s.opts.Conversions.SumConversions(r.Context(), q.filter); err != nil {
 			return nil, err
 		}
 	}
-	totals := &api.ConversionTotals{
+	totals := &salesapi.ConversionTotals{
 		Leads: t.Count(conversions.Lead), Sales: t.Count(conversions.Sale), Rejected: t.Count(conversions.Rejected),
 		Revenue: formatAmounts(t.Revenue()), PendingRevenue: formatAmounts(t.Pending()), Commission: formatAmounts(t.Commission()),
 	}
@@ -317,7 +318,7 @@ func (v *conversionView) author(version *conversions.EntryVersion) string {
 	return version.Author
 }
 
-func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
+func (v *conversionView) describe(e *conversions.Entry) salesapi.Conversion {
 	if !v.viewer.SeesClick(e.ByCoupon) {
 		hidden := *e
 		hidden.Link = 0
@@ -328,7 +329,7 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 		e = &hidden
 	}
 	current := e.Current()
-	c := api.Conversion{
+	c := salesapi.Conversion{
 		ClickID: e.ClickID, TxID: e.OrderNumber(), Status: current.Status.String(), Payout: string(cmp.Or(current.Payout, "0")), Currency: current.Currency,
 		Time: e.Time().UTC(), UpdatedAt: current.Time.UTC(), ClickedAt: e.Clicked.UTC(),
 		Seq: current.Seq, Source: current.Source.String(), Author: v.author(current), Domain: e.Domain, Slug: e.Slug,
@@ -369,15 +370,15 @@ func (v *conversionView) describe(e *conversions.Entry) api.Conversion {
 }
 
 // reversalOf describes the refunds or the rejection that led to e.Versions[i].
-func reversalOf(e *conversions.Entry, i int) api.Reversal {
-	return api.Reversal{RejectionReason: e.Versions[i].Reason().String(), OriginalPayout: string(e.OriginalPayout(i))}
+func reversalOf(e *conversions.Entry, i int) salesapi.Reversal {
+	return salesapi.Reversal{RejectionReason: e.Versions[i].Reason().String(), OriginalPayout: string(e.OriginalPayout(i))}
 }
 
-func (v *conversionView) describeWithVersions(e *conversions.Entry) api.Conversion {
+func (v *conversionView) describeWithVersions(e *conversions.Entry) salesapi.Conversion {
 	c := v.describe(e)
 	for i := range e.Versions {
 		from := &e.Versions[i]
-		version := api.ConversionVersion{
+		version := salesapi.ConversionVersion{
 			Seq: from.Seq, Status: from.Status.String(), Payout: string(cmp.Or(from.Payout, "0")), Currency: from.Currency,
 			Source: from.Source.String(), Author: v.author(from), Reversal: reversalOf(e, i),
 		}

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/stores"
 )
@@ -22,7 +23,7 @@ func (s *Server) reviewConversion(w *response, r *request) error {
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
-	decision, known := map[string]conversions.Decision{api.ReviewApproved: conversions.Approved, api.ReviewRejected: conversions.Declined}[in.Decision]
+	decision, known := map[string]conversions.Decision{salesapi.ReviewApproved: conversions.Approved, salesapi.ReviewRejected: conversions.Declined}[in.Decision]
 	if !known {
 		return api.NewProblem(api.KindInvalid, "decision: is %q, want approved or rejected", api.Clip(in.Decision)).At("decision", in.Decision)
 	}

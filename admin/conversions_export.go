@@ -9,11 +9,12 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/clicklog/dimension"
 	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
 )
 
 // exportConversions responds with a file of the conversions that match q. It reads the ledger a
@@ -65,14 +66,14 @@ func (s *Server) exportConversions(w *response, r *request, q conversionQuery, f
 
 // A conversionFile writes conversions in one format.
 type conversionFile struct {
-	write func(*api.Conversion) error
+	write func(*salesapi.Conversion) error
 	close func() error
 }
 
 func newConversionFile(w io.Writer, format string, zone *time.Location) conversionFile {
 	if format == "ndjson" {
 		return conversionFile{
-			write: func(c *api.Conversion) error { _, err := w.Write(api.Encode(c)); return err },
+			write: func(c *salesapi.Conversion) error { _, err := w.Write(api.Encode(c)); return err },
 			close: func() error { return nil },
 		}
 	}
@@ -83,7 +84,7 @@ func newConversionFile(w io.Writer, format string, zone *time.Location) conversi
 	}
 	out, cells := reporting.NewTableWriter(w, format, "conversions", header, types), make([]string, len(table))
 	return conversionFile{
-		write: func(c *api.Conversion) error {
+		write: func(c *salesapi.Conversion) error {
 			for i, column := range table {
 				cells[i] = column.value(c)
 			}
@@ -97,7 +98,7 @@ func newConversionFile(w io.Writer, format string, zone *time.Location) conversi
 type conversionColumn struct {
 	name  string
 	kind  sheet.CellType
-	value func(*api.Conversion) string
+	value func(*salesapi.Conversion) string
 }
 
 // conversionColumns returns the columns of an export whose times are in zone. New columns go at the
@@ -105,38 +106,38 @@ type conversionColumn struct {
 func conversionColumns(zone *time.Location) []conversionColumn {
 	local := func(t time.Time) string { return t.In(zone).Format(time.RFC3339) }
 	table := []conversionColumn{
-		{"click_id", sheet.TextCell, func(c *api.Conversion) string { return c.ClickID }},
-		{"txid", sheet.TextCell, func(c *api.Conversion) string { return c.TxID }},
-		{"status", sheet.TextCell, func(c *api.Conversion) string { return c.Status }},
-		{"payout", sheet.NumberCell, func(c *api.Conversion) string { return c.Payout }},
-		{"currency", sheet.TextCell, func(c *api.Conversion) string { return c.Currency }},
-		{"time", sheet.TimeCell, func(c *api.Conversion) string { return local(c.Time) }},
-		{"updated_at", sheet.TimeCell, func(c *api.Conversion) string { return local(c.UpdatedAt) }},
-		{"clicked_at", sheet.TimeCell, func(c *api.Conversion) string { return local(c.ClickedAt) }},
-		{"seq", sheet.NumberCell, func(c *api.Conversion) string { return strconv.FormatUint(c.Seq, 10) }},
-		{"source", sheet.TextCell, func(c *api.Conversion) string { return c.Source }},
-		{"author", sheet.TextCell, func(c *api.Conversion) string { return c.Author }},
-		{"other_ids", sheet.TextCell, func(c *api.Conversion) string { return strings.Join(c.OtherIDs, " ") }},
-		{"domain", sheet.TextCell, func(c *api.Conversion) string { return c.Domain }},
-		{"slug", sheet.TextCell, func(c *api.Conversion) string { return c.Slug }},
-		{"partner", sheet.TextCell, func(c *api.Conversion) string { return c.Partner }},
+		{"click_id", sheet.TextCell, func(c *salesapi.Conversion) string { return c.ClickID }},
+		{"txid", sheet.TextCell, func(c *salesapi.Conversion) string { return c.TxID }},
+		{"status", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Status }},
+		{"payout", sheet.NumberCell, func(c *salesapi.Conversion) string { return c.Payout }},
+		{"currency", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Currency }},
+		{"time", sheet.TimeCell, func(c *salesapi.Conversion) string { return local(c.Time) }},
+		{"updated_at", sheet.TimeCell, func(c *salesapi.Conversion) string { return local(c.UpdatedAt) }},
+		{"clicked_at", sheet.TimeCell, func(c *salesapi.Conversion) string { return local(c.ClickedAt) }},
+		{"seq", sheet.NumberCell, func(c *salesapi.Conversion) string { return strconv.FormatUint(c.Seq, 10) }},
+		{"source", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Source }},
+		{"author", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Author }},
+		{"other_ids", sheet.TextCell, func(c *salesapi.Conversion) string { return strings.Join(c.OtherIDs, " ") }},
+		{"domain", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Domain }},
+		{"slug", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Slug }},
+		{"partner", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Partner }},
 	}
 	for _, name := range dimension.Names() {
-		table = append(table, conversionColumn{name, sheet.TextCell, func(c *api.Conversion) string { return c.Click[name] }})
+		table = append(table, conversionColumn{name, sheet.TextCell, func(c *salesapi.Conversion) string { return c.Click[name] }})
 	}
 	table = append(table, []conversionColumn{
-		{"commission", sheet.NumberCell, func(c *api.Conversion) string { return c.Commission }},
-		{"commission_currency", sheet.TextCell, func(c *api.Conversion) string { return c.CommissionCurrency }},
-		{"net_profit", sheet.NumberCell, func(c *api.Conversion) string { return c.NetProfit }},
-		{"review", sheet.TextCell, func(c *api.Conversion) string { return c.Review }},
-		{"store", sheet.TextCell, func(c *api.Conversion) string { return c.Store }},
-		{"order_number", sheet.TextCell, func(c *api.Conversion) string { return c.OrderNumber }},
-		{"coupon", sheet.TextCell, func(c *api.Conversion) string { return c.Coupon }},
-		{"renewal", sheet.TextCell, func(c *api.Conversion) string { return strconv.FormatBool(c.Renewal) }},
-		{"rejection_reason", sheet.TextCell, func(c *api.Conversion) string { return c.RejectionReason }},
-		{"original_payout", sheet.NumberCell, func(c *api.Conversion) string { return c.OriginalPayout }},
-		{"review_reasons", sheet.TextCell, func(c *api.Conversion) string { return strings.Join(c.ReviewReasons, " ") }},
-		{"assigned", sheet.TextCell, func(c *api.Conversion) string { return strconv.FormatBool(c.Assigned) }},
+		{"commission", sheet.NumberCell, func(c *salesapi.Conversion) string { return c.Commission }},
+		{"commission_currency", sheet.TextCell, func(c *salesapi.Conversion) string { return c.CommissionCurrency }},
+		{"net_profit", sheet.NumberCell, func(c *salesapi.Conversion) string { return c.NetProfit }},
+		{"review", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Review }},
+		{"store", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Store }},
+		{"order_number", sheet.TextCell, func(c *salesapi.Conversion) string { return c.OrderNumber }},
+		{"coupon", sheet.TextCell, func(c *salesapi.Conversion) string { return c.Coupon }},
+		{"renewal", sheet.TextCell, func(c *salesapi.Conversion) string { return strconv.FormatBool(c.Renewal) }},
+		{"rejection_reason", sheet.TextCell, func(c *salesapi.Conversion) string { return c.RejectionReason }},
+		{"original_payout", sheet.NumberCell, func(c *salesapi.Conversion) string { return c.OriginalPayout }},
+		{"review_reasons", sheet.TextCell, func(c *salesapi.Conversion) string { return strings.Join(c.ReviewReasons, " ") }},
+		{"assigned", sheet.TextCell, func(c *salesapi.Conversion) string { return strconv.FormatBool(c.Assigned) }},
 	}...)
 	return table
 }

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"unicode"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/partners"
 	"turnout/sales/state/stores"
@@ -100,7 +101,7 @@ func (s *Server) addConversion(w *response, r *request) error {
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
-	var m api.ManualConversion
+	var m salesapi.ManualConversion
 	if in.ClickID != nil {
 		m.ClickID = strings.ToLower(strings.TrimSpace(*in.ClickID))
 	}
@@ -145,7 +146,7 @@ func (s *Server) addConversion(w *response, r *request) error {
 
 // addForClick books m, which is new to its click, unless it has the number of a store's order. The store decides
 // which click an order has, so a second conversion would neither replace the order nor follow its refunds.
-func (s *Server) addForClick(w *response, r *request, m api.ManualConversion) error {
+func (s *Server) addForClick(w *response, r *request, m salesapi.ManualConversion) error {
 	o, err := s.knownOrder("", "txid", m.TxID)
 	if err != nil {
 		return err
@@ -159,7 +160,7 @@ func (s *Server) addForClick(w *response, r *request, m api.ManualConversion) er
 
 // addWithoutClick books m for the partner or link that in names. Only the order number identifies such a
 // conversion, so no other conversion may have it. If a store has reported an order with that number, m is that order.
-func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m api.ManualConversion) error {
+func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m salesapi.ManualConversion) error {
 	if m.TxID == "" {
 		return api.NewProblem(api.KindInvalid, "txid: is missing; a sale without a click needs an order number").At("txid", "")
 	}
@@ -200,7 +201,7 @@ func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m api.
 
 // addOrder credits o to the partner and link of m, and responds with its conversion. It never takes an order from
 // another partner. It does nothing and returns false if o has no conversion and can't be booked.
-func (s *Server) addOrder(w *response, r *request, in *addRequest, m *api.ManualConversion, o *stores.KnownOrder) (done bool, err error) {
+func (s *Server) addOrder(w *response, r *request, in *addRequest, m *salesapi.ManualConversion, o *stores.KnownOrder) (done bool, err error) {
 	e, err := s.conversionOfOrder(r, o)
 	created := e == nil
 	switch {
@@ -237,7 +238,7 @@ func conversionPath(clickID, txID string) string {
 
 // resolveCredit sets the link and the partner of m. The partner of a link is the one who gets
 // its clicks that have no parameters.
-func (s *Server) resolveCredit(in *addRequest, m *api.ManualConversion) error {
+func (s *Server) resolveCredit(in *addRequest, m *salesapi.ManualConversion) error {
 	if err := s.checkCredited(&in.Partner); err != nil {
 		return err
 	}
@@ -283,7 +284,7 @@ func (s *Server) correctConversion(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	m := api.ManualConversion{ClickID: e.ClickID, TxID: e.TxID, Version: e.Current().Version, Corrects: e}
+	m := salesapi.ManualConversion{ClickID: e.ClickID, TxID: e.TxID, Version: e.Current().Version, Corrects: e}
 	if in.Refund != nil {
 		return s.refundConversion(w, r, &in, m)
 	}
@@ -311,7 +312,7 @@ func (in *correctRequest) reasonFor(status conversions.Status, current *conversi
 }
 
 // refundConversion subtracts the refund in the request from m.Corrects.
-func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m api.ManualConversion) (err error) {
+func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m salesapi.ManualConversion) (err error) {
 	if m.Refund, err = parseAmountField("refund", in.Refund); err != nil {
 		return err
 	}
@@ -333,7 +334,7 @@ func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m
 }
 
 // bookByHand books m in the caller's name, and responds with the resulting conversion.
-func (s *Server) bookByHand(w *response, r *request, m api.ManualConversion) error {
+func (s *Server) bookByHand(w *response, r *request, m salesapi.ManualConversion) error {
 	ctx, cancel := r.writeContext()
 	defer cancel()
 	m.Author = s.author(r).Name

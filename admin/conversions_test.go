@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
@@ -72,7 +72,7 @@ func (l *fakeLedger) ConversionsOfClick(id string) ([]conversions.Entry, error) 
 	return slices.DeleteFunc(slices.Clone(l.entries), func(e conversions.Entry) bool { return e.ClickID != id }), nil
 }
 
-func (l *fakeLedger) book(_ context.Context, m api.ManualConversion) error {
+func (l *fakeLedger) book(_ context.Context, m salesapi.ManualConversion) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	version := conversions.EntryVersion{Version: m.Version, Seq: 1, Time: testTime, Source: conversions.SourceManual, Author: m.Author}

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

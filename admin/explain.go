@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 	"turnout/raftstore/policy"
 	"turnout/redirect/explain"

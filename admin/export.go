@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/importer"
+	"turnout/api"
 )
 
 // RouteInfo exposes a route to the tests.

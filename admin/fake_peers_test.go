@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/smallsort"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/clicklog/stats"
 )
 

@@ -7,8 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"turnout/admin"
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 )
 
 // A takenDataset is on node "a", which records its last gap between the calls of Locate and Use.

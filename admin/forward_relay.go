@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // peerHeaderTimeout limits the wait for another node's response to a read. For a streamed response

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )

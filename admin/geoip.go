@@ -3,7 +3,7 @@ package admin
 import (
 	"net/http"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // GeoIP manages this node's country database.

@@ -3,7 +3,7 @@ package admin_test
 import (
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A fakeGeoIP reports a downloaded database whose update has failed.

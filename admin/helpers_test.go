@@ -22,13 +22,14 @@ import (
 	"go.uber.org/goleak"
 
 	"turnout/admin"
-	"turnout/admin/api"
 	"turnout/admin/session"
 	"turnout/admin/sso"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/targets"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 	"turnout/sales/state/partners"
 	"turnout/scripts/testsize"
@@ -93,7 +94,7 @@ func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
 		ImportConversions: fakeImportConversions,
 		Earnings:          func(time.Time, time.Time) ([]costs.Cost, error) { return nil, nil },
 		ImportCosts:       fakeImportCosts,
-		ImportFields:      map[string]func(string) (string, error){api.MappingOfConversions: fakeFieldName, api.MappingOfCosts: fakeFieldName, api.MappingOfEarnings: fakeFieldName},
+		ImportFields:      map[string]func(string) (string, error){salesapi.MappingOfConversions: fakeFieldName, salesapi.MappingOfCosts: fakeFieldName, salesapi.MappingOfEarnings: fakeFieldName},
 		Join:              a.node.Join, NewJoinToken: newJoinToken, RotateCA: a.node.RotateCA,
 		Ledger: func() api.Ledger {
 			return api.Ledger{Node: "a", Counts: clicklog.Counts{AsOf: 3, Served: 4, Logged: 3, Unlogged: 1}, Sinks: a.sinks.Sinks()}
@@ -108,8 +109,8 @@ func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
 			io.WriteString(w, "turnout_up 1\n")
 		}),
 		RenewCertificate: func(context.Context, string) (uint64, error) { return 1, nil },
-		TryPartner: func(_ context.Context, p partners.Partner) api.PartnerTestResult {
-			return api.PartnerTestResult{Method: p.Method, URL: p.URL, Status: 204}
+		TryPartner: func(_ context.Context, p partners.Partner) salesapi.PartnerTestResult {
+			return salesapi.PartnerTestResult{Method: p.Method, URL: p.URL, Status: 204}
 		},
 
 		Ready:       func(time.Duration) error { return a.ready },

@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/importer"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/nginx"
+	"turnout/api"
 	"turnout/internal/advice"
 )
 

@@ -8,19 +8,20 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
+	"turnout/api"
 	"turnout/internal/sheet"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 )
 
 // fakeImportConversions takes each row's result from its second column.
-func fakeImportConversions(_ context.Context, src sheet.Source, o api.ConversionTableOptions, out *api.TableImportResult) error {
+func fakeImportConversions(_ context.Context, src sheet.Source, o salesapi.ConversionTableOptions, out *salesapi.TableImportResult) error {
 	return fakeImport(src, o.TableMapping, errors.New("txid: no such order"), out)
 }
 
 // fakeImport counts the rows of src in out, and rejects those marked "refused" with refusal.
-func fakeImport(src sheet.Source, m api.TableMapping, refusal error, out *api.TableImportResult) error {
+func fakeImport(src sheet.Source, m salesapi.TableMapping, refusal error, out *salesapi.TableImportResult) error {
 	table, err := sheet.Open(src, func([]string) (int, bool) { return 0, true })
 	if err != nil {
 		return err
@@ -29,7 +30,7 @@ func fakeImport(src sheet.Source, m api.TableMapping, refusal error, out *api.Ta
 	if table.Names[0] != "id" && m.Columns["click_id"] != table.Names[0] {
 		return &entry.FormatError{Line: table.Line, Problem: "there is no column id", Header: table.Names}
 	}
-	outcomes := map[string]api.RowResult{"booked": api.RowBooked, "changed": api.RowChanged, "duplicate": api.RowDuplicate}
+	outcomes := map[string]salesapi.RowResult{"booked": salesapi.RowBooked, "changed": salesapi.RowChanged, "duplicate": salesapi.RowDuplicate}
 	for {
 		row, err := table.Next()
 		switch {
@@ -59,11 +60,11 @@ func TestImportConversions(t *testing.T) {
 		big.WriteString("1,booked\n")
 	}
 	body := "id,what\n" + big.String() + "2,changed\n3,duplicate\n4,ignored\n5,refused\n6,\"a\" b\n7,booked,more\n"
-	var got api.TableImportResult
+	var got salesapi.TableImportResult
 	post("", body).want(t, 200, "").json(t, &got)
 	errors := got.Errors
 	got.Errors, got.Notices = nil, nil
-	if fmt.Sprint(got) != fmt.Sprint(api.TableImportResult{Booked: 4999, Changed: 1, Duplicates: 1, Ignored: 1, Rejected: 3}) {
+	if fmt.Sprint(got) != fmt.Sprint(salesapi.TableImportResult{Booked: 4999, Changed: 1, Duplicates: 1, Ignored: 1, Rejected: 3}) {
 		t.Errorf("got %+v", got)
 	}
 	if len(errors) != 3 || errors[0] != (api.LineError{Line: 5004, Error: "txid: no such order"}) || errors[1].Line != 5005 || errors[2].Line != 5006 {

@@ -8,21 +8,22 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/dimension"
 	"turnout/internal/advice"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
 // importCosts records the costs in the request body.
 func (s *Server) importCosts(w *response, r *request) error {
-	return s.importDays(w, r, api.MappingOfCosts)
+	return s.importDays(w, r, salesapi.MappingOfCosts)
 }
 
 // importEarnings records the earnings without click IDs in the request body.
 func (s *Server) importEarnings(w *response, r *request) error {
-	return s.importDays(w, r, api.MappingOfEarnings)
+	return s.importDays(w, r, salesapi.MappingOfEarnings)
 }
 
 // importDays records the amounts by day in the request body. kind says whether they are costs or earnings.
@@ -50,7 +51,7 @@ func (s *Server) importDays(w *response, r *request, kind string) error {
 			return err
 		}
 	}
-	n := api.CostImportResult{TableImportResult: newTableResult(), Sums: map[string]money.Amount{}}
+	n := salesapi.CostImportResult{TableImportResult: newTableResult(), Sums: map[string]money.Amount{}}
 	err = s.opts.ImportCosts(r.Context(), s.tableSource(w, r), o, &n)
 	s.opts.Logger.Info("import of "+kind, "by", r.caller.id, "dry_run", o.DryRun, "remove", o.Remove, "booked", n.Booked, "changed", n.Changed,
 		"duplicates", n.Duplicates, "ignored", n.Ignored, "rejected", n.Rejected, "error", err)
@@ -89,7 +90,7 @@ func parseAssignments(list []string) (map[string]string, error) {
 }
 
 // costOptionsOf parses the fields of m into the options of an import.
-func costOptionsOf(m *api.Mapping) (o api.CostTableOptions, err error) {
+func costOptionsOf(m *salesapi.Mapping) (o salesapi.CostTableOptions, err error) {
 	o.TableMapping, o.Source = m.TableMapping, strings.TrimSpace(m.Source)
 	if o.Zone, err = parseZone(m.Zone); err != nil {
 		return o, err
@@ -97,7 +98,7 @@ func costOptionsOf(m *api.Mapping) (o api.CostTableOptions, err error) {
 	if len(o.Source) > maxSourceName || !utf8.ValidString(o.Source) || strings.ContainsFunc(o.Source, unicode.IsControl) {
 		return o, api.NewProblem(api.KindBadParameter, "source: want a name of at most %d bytes without control characters", maxSourceName).At("source", m.Source)
 	}
-	o.Earnings = m.Kind == api.MappingOfEarnings
+	o.Earnings = m.Kind == salesapi.MappingOfEarnings
 	if o.Assigned, err = parseAssignments(m.Assign); err != nil {
 		return o, err
 	}

@@ -7,17 +7,18 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
 // fakeImportCosts takes each row's result from its second column. It has capacity for three costs.
-func fakeImportCosts(_ context.Context, src sheet.Source, o api.CostTableOptions, out *api.CostImportResult) error {
+func fakeImportCosts(_ context.Context, src sheet.Source, o salesapi.CostTableOptions, out *salesapi.CostImportResult) error {
 	if err := fakeImport(src, o.TableMapping, fmt.Errorf("%v %v %s", o.Zone, o.Filters, o.Currency), &out.TableImportResult); err != nil {
 		return err
 	}

@@ -9,16 +9,17 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/mappings"
 )
 
 func (s *Server) listMappings(w *response, _ *request) error {
 	list := s.opts.Mappings.ListMappings()
-	out := api.MappingList{Mappings: make([]api.NamedMapping, len(list))}
+	out := salesapi.MappingList{Mappings: make([]salesapi.NamedMapping, len(list))}
 	for i, m := range list {
 		out.Mappings[i].Name = m.Name
 		if err := json.Unmarshal(m.JSON, &out.Mappings[i].Mapping); err != nil {
@@ -37,7 +38,7 @@ func (s *Server) getMapping(w *response, r *request) error {
 }
 
 func (s *Server) putMapping(w *response, r *request) error {
-	var m api.Mapping
+	var m salesapi.Mapping
 	if err := r.decode(w, &m); err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func mappingNotFound(err error, name string) error {
 	return err
 }
 
-func (s *Server) saveMapping(w *response, r *request, name string, m *api.Mapping) (created bool, err error) {
+func (s *Server) saveMapping(w *response, r *request, name string, m *salesapi.Mapping) (created bool, err error) {
 	body, err := json.Marshal(m)
 	if err != nil {
 		return false, err
@@ -81,20 +82,20 @@ func (s *Server) saveMapping(w *response, r *request, name string, m *api.Mappin
 }
 
 // validateMapping returns an error if a field of m is invalid, and normalizes its currency.
-func (s *Server) validateMapping(m *api.Mapping) (err error) {
+func (s *Server) validateMapping(m *salesapi.Mapping) (err error) {
 	invalid := func(field, value, want string) error {
 		return api.NewProblem(api.KindInvalid, "%s: is %q, want %s", field, api.Clip(value), want).At(field, value)
 	}
 	switch {
-	case m.Kind != api.MappingOfConversions && m.Kind != api.MappingOfCosts && m.Kind != api.MappingOfEarnings:
+	case m.Kind != salesapi.MappingOfConversions && m.Kind != salesapi.MappingOfCosts && m.Kind != salesapi.MappingOfEarnings:
 		return invalid("kind", m.Kind, "conversions, costs or earnings")
-	case m.Kind != api.MappingOfEarnings && len(m.Assign) > 0:
+	case m.Kind != salesapi.MappingOfEarnings && len(m.Assign) > 0:
 		return invalid("kind", m.Kind, "earnings, because the mapping has assign")
-	case m.Kind == api.MappingOfEarnings && m.Filter != "":
+	case m.Kind == salesapi.MappingOfEarnings && m.Filter != "":
 		return invalid("kind", m.Kind, "costs, because the mapping has a filter")
-	case m.Kind == api.MappingOfConversions && m.Zone+m.Filter+m.Source != "":
+	case m.Kind == salesapi.MappingOfConversions && m.Zone+m.Filter+m.Source != "":
 		return invalid("kind", m.Kind, "costs, because the mapping has tz, filter or source")
-	case m.Kind == api.MappingOfCosts && len(m.Statuses) > 0:
+	case m.Kind == salesapi.MappingOfCosts && len(m.Statuses) > 0:
 		return invalid("kind", m.Kind, "conversions, because the mapping has statuses")
 	case !slices.Contains([]string{"", "day-first", "month-first"}, m.Dates):
 		return invalid("dates", m.Dates, "day-first or month-first")
@@ -126,12 +127,12 @@ func (s *Server) validateMapping(m *api.Mapping) (err error) {
 // importMapping returns the mapping for an import of the given kind. It consists of the saved
 // mapping that r names, if any, overridden by the parameters of r. If r asks to save the result,
 // importMapping also checks that it can be saved, so that the import doesn't fail after booking.
-func (s *Server) importMapping(r *request, kind string) (*api.Mapping, error) {
+func (s *Server) importMapping(r *request, kind string) (*salesapi.Mapping, error) {
 	given, err := r.tableMapping()
 	if err != nil {
 		return nil, err
 	}
-	m := &api.Mapping{Kind: kind}
+	m := &salesapi.Mapping{Kind: kind}
 	if r.query.Has("mapping") {
 		if m, err = s.loadMapping(r.query.Get("mapping"), kind); err != nil {
 			return nil, err
@@ -164,7 +165,7 @@ func (s *Server) importMapping(r *request, kind string) (*api.Mapping, error) {
 }
 
 // loadMapping returns the saved mapping with the given name, which must be of the given kind.
-func (s *Server) loadMapping(name, kind string) (*api.Mapping, error) {
+func (s *Server) loadMapping(name, kind string) (*salesapi.Mapping, error) {
 	saved, err := s.opts.Mappings.Mapping(name)
 	if errors.Is(err, raftstore.ErrNotFound) {
 		list := s.opts.Mappings.ListMappings()
@@ -174,7 +175,7 @@ func (s *Server) loadMapping(name, kind string) (*api.Mapping, error) {
 		}
 		return nil, api.NewProblem(api.KindBadParameter, "mapping: there is no saved mapping %q; saved are: %s", api.Clip(name), cmp.Or(api.Clip(strings.Join(names, ", ")), "none")).At("mapping", name)
 	}
-	m := new(api.Mapping)
+	m := new(salesapi.Mapping)
 	if err == nil {
 		err = json.Unmarshal(saved.JSON, m)
 	}
@@ -186,7 +187,7 @@ func (s *Server) loadMapping(name, kind string) (*api.Mapping, error) {
 
 // finishImport completes an import of conversions, costs or earnings that has succeeded. It saves
 // the import's mapping if r asks for that.
-func (s *Server) finishImport(w *response, r *request, m *api.Mapping, dryRun bool, out *api.TableImportResult) (err error) {
+func (s *Server) finishImport(w *response, r *request, m *salesapi.Mapping, dryRun bool, out *salesapi.TableImportResult) (err error) {
 	w.raiseIndex(s.opts.Store.AppliedIndex())
 	switch {
 	case !r.query.Has("save_mapping"):

@@ -10,8 +10,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/mappings"
 )
 
@@ -102,9 +102,9 @@ func TestParametersOverrideSavedMapping(t *testing.T) {
 	a.do(call{method: "GET", path: "/v1/mappings/new"}).want(t, 404, "not-found")
 
 	post("/v1/import/costs?mapping=old&save_mapping=new&column=spend=Brutto&currency=CHF").want(t, 200, "")
-	var got api.Mapping
+	var got salesapi.Mapping
 	a.do(call{method: "GET", path: "/v1/mappings/new"}).want(t, 200, "").json(t, &got)
-	want := api.Mapping{Kind: "costs", Zone: "Europe/Berlin", Source: "ads", TableMapping: api.TableMapping{
+	want := salesapi.Mapping{Kind: "costs", Zone: "Europe/Berlin", Source: "ads", TableMapping: salesapi.TableMapping{
 		Columns: map[string]string{"spend": "Brutto", "sub1": "Ad"}, SkipColumns: []string{"Tax"}, Currency: "CHF",
 	}}
 	if diff := cmp.Diff(want, got); diff != "" {

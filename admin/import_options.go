@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/importer"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

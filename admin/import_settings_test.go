@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

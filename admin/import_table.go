@@ -6,19 +6,20 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"
+	"turnout/sales/salesapi"
 )
 
 // importConversions records the conversions in the request body.
 func (s *Server) importConversions(w *response, r *request) error {
-	m, err := s.importMapping(r, api.MappingOfConversions)
+	m, err := s.importMapping(r, salesapi.MappingOfConversions)
 	if err != nil {
 		return err
 	}
-	o := api.ConversionTableOptions{TableMapping: m.TableMapping}
+	o := salesapi.ConversionTableOptions{TableMapping: m.TableMapping}
 	if o.DryRun, err = r.bool("dry_run"); err != nil {
 		return err
 	}
@@ -53,7 +54,7 @@ var (
 const repeatableTableParams = "assign column skip_column total_label lead_status sale_status rejected_status ignore_status"
 
 // tableMapping parses the parameters that specify how to read a file of conversions or costs.
-func (r *request) tableMapping() (m api.TableMapping, err error) {
+func (r *request) tableMapping() (m salesapi.TableMapping, err error) {
 	if m.Columns, err = r.columns(); err != nil {
 		return m, err
 	}
@@ -79,7 +80,7 @@ func (r *request) tableMapping() (m api.TableMapping, err error) {
 // statusWords parses the parameters that list a network's words for each status, such as
 // sale_status. It returns the status of each word.
 func (r *request) statusWords() (statuses map[string]string, err error) {
-	for _, status := range []string{"lead", "sale", "rejected", api.StatusIgnore} {
+	for _, status := range []string{"lead", "sale", "rejected", salesapi.StatusIgnore} {
 		name := status + "_status"
 		for _, list := range r.query[name] {
 			for word := range strings.SplitSeq(list, ",") {
@@ -109,8 +110,8 @@ func (s *Server) tableSource(w *response, r *request) sheet.Source {
 }
 
 // newTableResult returns an empty result whose lists are encoded as [] rather than null.
-func newTableResult() api.TableImportResult {
-	return api.TableImportResult{Errors: []api.LineError{}, Notices: []api.Notice{}}
+func newTableResult() salesapi.TableImportResult {
+	return salesapi.TableImportResult{Errors: []api.LineError{}, Notices: []api.Notice{}}
 }
 
 // tableProblem converts an error caused by a malformed or truncated file to a problem. It returns

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -6,9 +6,9 @@ import (
 	"net/http"
 	"slices"
 
-	"turnout/admin/api"
 	"turnout/admin/bulk"
 	"turnout/admin/linklist"
+	"turnout/api"
 	"turnout/internal/background"
 	"turnout/internal/strictjson"
 	"turnout/raftstore"

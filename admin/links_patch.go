@@ -7,7 +7,7 @@ import (
 	"errors"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

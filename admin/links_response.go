@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkowner"
+	"turnout/api"
 	"turnout/raftstore/link"
 	"turnout/redirect/explain"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 func TestManagerHandlesOnlyTheTokensOfPartners(t *testing.T) {

@@ -80,7 +80,7 @@ func equalSets(a, b []string) bool {
 
 // The specification lists exactly the kinds of problems in package api.
 func TestSpecificationListsAllProblems(t *testing.T) {
-	source, err := os.ReadFile("api/problem.go")
+	source, err := os.ReadFile("../api/problem.go")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,13 +10,13 @@ import (
 	"net/netip"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/bulk"
 	"turnout/admin/importer"
 	"turnout/admin/linklist"
 	"turnout/admin/reporting"
 	"turnout/admin/session"
 	"turnout/admin/sso"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/stats"
 	"turnout/internal/sheet"
@@ -26,6 +26,7 @@ import (
 	"turnout/raftstore/state/history"
 	"turnout/raftstore/state/limits"
 	"turnout/raftstore/state/targets"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 	"turnout/sales/state/mappings"
 	"turnout/sales/state/partners"
@@ -141,21 +142,21 @@ type Options struct {
 	Earnings    func(since, until time.Time) ([]costs.Cost, error) // the earnings without click IDs
 	Statements  Statements
 	// Networks lists the networks whose postback macros are known.
-	Networks []api.Network
+	Networks []salesapi.Network
 	// BookByHand books a conversion or a correction that a person has entered.
-	BookByHand func(context.Context, api.ManualConversion) error
+	BookByHand func(context.Context, salesapi.ManualConversion) error
 
 	// ImportConversions records the conversions in a file from an affiliate network, and
 	// ImportCosts the costs or earnings in a file of amounts by day. Both count the rows in their last
 	// argument. After an error, some rows may already have been recorded.
-	ImportConversions func(context.Context, sheet.Source, api.ConversionTableOptions, *api.TableImportResult) error
-	ImportCosts       func(context.Context, sheet.Source, api.CostTableOptions, *api.CostImportResult) error
+	ImportConversions func(context.Context, sheet.Source, salesapi.ConversionTableOptions, *salesapi.TableImportResult) error
+	ImportCosts       func(context.Context, sheet.Source, salesapi.CostTableOptions, *salesapi.CostImportResult) error
 	// ImportFields has a function for each kind of mapping. It returns the name of the field that a
 	// key of the mapping's columns refers to, or an error if there is no such field.
 	ImportFields map[string]func(key string) (string, error)
 
 	// TryPartner sends a test sale to a partner. Nothing is counted or stored.
-	TryPartner func(context.Context, partners.Partner) api.PartnerTestResult
+	TryPartner func(context.Context, partners.Partner) salesapi.PartnerTestResult
 
 	// Erasures finds and erases a person's clicks.
 	Erasures Erasures

@@ -11,11 +11,12 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkowner"
+	"turnout/api"
 	"turnout/internal/smallsort"
 	"turnout/raftstore"
 	"turnout/sales/files/partnerfile"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/partners"
@@ -27,10 +28,10 @@ func (s *Server) listPartners(w *response, _ *request) error {
 		return err
 	}
 	known := s.opts.Partners.Partners()
-	out := api.PartnerList{Partners: []api.Partner{}}
+	out := salesapi.PartnerList{Partners: []salesapi.Partner{}}
 	for _, name := range slices.Sorted(maps.Keys(known)) {
 		c := counts[name]
-		it := api.Partner{
+		it := salesapi.Partner{
 			Name: name, Settings: known[name].Value, Revision: known[name].Revision,
 			Waiting: c.Waiting, Sent: c.Sent, Refused: c.Refused, Problem: c.Problem,
 		}
@@ -208,7 +209,7 @@ func (s *Server) listRefusedPostbacks(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	out := api.RefusedPostbackList{Postbacks: []api.RefusedPostback{}}
+	out := salesapi.RefusedPostbackList{Postbacks: []salesapi.RefusedPostback{}}
 	for i := range list {
 		v := &list[i]
 		entries, err := s.opts.Conversions.ConversionsOfClick(v.ClickID)
@@ -220,12 +221,12 @@ func (s *Server) listRefusedPostbacks(w *response, r *request) error {
 			p = p.AsBooked(r.param, &entries[at], &v.Pending)
 		}
 		payout, currency := p.ShareOf(v.Payout, v.Currency)
-		out.Postbacks = append(out.Postbacks, api.RefusedPostback{
+		out.Postbacks = append(out.Postbacks, salesapi.RefusedPostback{
 			Time: v.At, Answer: v.Response, ClickID: v.ClickID, TxID: v.TxID, Seq: v.Seq, Status: v.Status.String(),
 			Payout: string(payout), Currency: currency,
 		})
 	}
-	smallsort.Stable(out.Postbacks, func(a, b api.RefusedPostback) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(out.Postbacks, func(a, b salesapi.RefusedPostback) int { return b.Time.Compare(a.Time) })
 	return w.json(http.StatusOK, out)
 }
 

@@ -8,28 +8,29 @@ import (
 	"net/http"
 	"slices"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/money"
 	"turnout/sales/files/payoutfile"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/statements"
 )
 
 // payees returns the payees of all partners.
-func (s *Server) payees() map[string]api.Payee {
-	payees := map[string]api.Payee{}
+func (s *Server) payees() map[string]salesapi.Payee {
+	payees := map[string]salesapi.Payee{}
 	for name, e := range s.opts.Partners.Partners() {
-		payees[name] = api.PayeeOf(&e)
+		payees[name] = salesapi.PayeeOf(&e)
 	}
 	return payees
 }
 
 // payeeFor returns the payee of st, or nil if the partner was deleted or the caller doesn't manage partners.
-func (s *Server) payeeFor(caller principal, st *statements.Statement) *api.Payee {
+func (s *Server) payeeFor(caller principal, st *statements.Statement) *salesapi.Payee {
 	e, ok := s.opts.Partners.Partners()[st.Partner]
 	if !ok || !caller.hasAnyScope(canManage) {
 		return nil
 	}
-	return new(api.PayeeOf(&e).Since(st.Owed.LastSent))
+	return new(salesapi.PayeeOf(&e).Since(st.Owed.LastSent))
 }
 
 func payoutProblem(err error, id string) error {
@@ -47,7 +48,7 @@ func (s *Server) listPayouts(w *response, _ *request) error {
 	if err != nil {
 		return err
 	}
-	out := api.PayoutList{Payouts: []api.PayoutSummary{}}
+	out := salesapi.PayoutList{Payouts: []salesapi.PayoutSummary{}}
 	for i := range list {
 		out.Payouts = append(out.Payouts, payoutfile.Summarize(&list[i]))
 	}
@@ -56,7 +57,7 @@ func (s *Server) listPayouts(w *response, _ *request) error {
 
 // planPayout returns the payout that the body of r asks for.
 func (s *Server) planPayout(w *response, r *request) (plan payoutfile.Plan, err error) {
-	var in api.PayoutRequest
+	var in salesapi.PayoutRequest
 	if err := r.decode(w, &in); err != nil {
 		return plan, err
 	}
@@ -109,7 +110,7 @@ func (s *Server) createPayout(w *response, r *request) error {
 	return w.json(status, out)
 }
 
-func (s *Server) readPayout(id string) (api.Payout, error) {
+func (s *Server) readPayout(id string) (salesapi.Payout, error) {
 	p, restore, err := s.opts.Statements.Payout(id)
 	out := payoutfile.Describe(&p, s.payees())
 	out.Restore = restore

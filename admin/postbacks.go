@@ -9,22 +9,23 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/internal/smallsort"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
-var postbackResults = []string{api.PostbackRefused, "booked", "duplicate", "ignored", "test"}
+var postbackResults = []string{salesapi.PostbackRefused, "booked", "duplicate", "ignored", "test"}
 
 // Postbacks is the log of the postbacks that this node has received.
 type Postbacks interface {
 	// List returns the newest f.Limit postbacks that match f, newest first.
-	List(f api.PostbackFilter) ([]api.PostbackRecord, error)
+	List(f salesapi.PostbackFilter) ([]salesapi.PostbackRecord, error)
 
 	// Retry processes a refused postback again and returns the new record. If the postback cannot
-	// be retried, the error wraps [api.ErrNotRetryable].
-	Retry(id string) (api.PostbackRecord, error)
+	// be retried, the error wraps [salesapi.ErrNotRetryable].
+	Retry(id string) (salesapi.PostbackRecord, error)
 
 	// HandOver moves the refused postbacks of a member to another one. An error wraps [api.ErrHandOver].
 	HandOver(ctx context.Context, node string) error
@@ -37,7 +38,7 @@ func (s *Server) listPostbacks(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	f := api.PostbackFilter{Result: r.query.Get("result"), ClickID: strings.ToLower(r.query.Get("click_id")), Limit: int(limit)}
+	f := salesapi.PostbackFilter{Result: r.query.Get("result"), ClickID: strings.ToLower(r.query.Get("click_id")), Limit: int(limit)}
 	if f.Result != "" && !slices.Contains(postbackResults, f.Result) {
 		return api.NewProblem(api.KindBadParameter, "result: want %s", strings.Join(postbackResults, ", ")).At("result", f.Result)
 	}
@@ -49,7 +50,7 @@ func (s *Server) listPostbacks(w *response, r *request) error {
 	}
 	if !r.caller.binding.Empty() {
 		shows, viewer := s.linkFilter(r.caller), reporting.NewViewer(s.opts.Store, s.opts.Partners, r.caller.binding)
-		f.Match = func(p *api.PostbackRecord) bool {
+		f.Match = func(p *salesapi.PostbackRecord) bool {
 			id, _, ok := s.opts.ReadClickID(p.ClickID)
 			return ok && shows(id.LinkNumber) && s.seesConversionsOf(viewer, p.ClickID)
 		}
@@ -61,18 +62,18 @@ func (s *Server) listPostbacks(w *response, r *request) error {
 	for i := range local {
 		s.setPostbackLink(&local[i])
 	}
-	all := api.PostbackList{Postbacks: nonNil(local), MissingNodes: []string{}}
+	all := salesapi.PostbackList{Postbacks: nonNil(local), MissingNodes: []string{}}
 	if r.caller.forwardedBy == "" && cmp.Or(r.query.Get("node"), allNodes) == allNodes {
 		responses, err := s.fanOut(r, peerHeaderTimeout)
 		if err != nil {
 			return err
 		}
-		var lists []api.PostbackList
-		lists, all.MissingNodes = decodeResponses[api.PostbackList](responses)
+		var lists []salesapi.PostbackList
+		lists, all.MissingNodes = decodeResponses[salesapi.PostbackList](responses)
 		for _, l := range lists {
 			all.Postbacks = append(all.Postbacks, l.Postbacks...)
 		}
-		smallsort.Stable(all.Postbacks, func(a, b api.PostbackRecord) int { return b.Time.Compare(a.Time) })
+		smallsort.Stable(all.Postbacks, func(a, b salesapi.PostbackRecord) int { return b.Time.Compare(a.Time) })
 		all.Postbacks = all.Postbacks[:min(len(all.Postbacks), f.Limit)]
 	}
 	return w.json(http.StatusOK, all)
@@ -80,7 +81,7 @@ func (s *Server) listPostbacks(w *response, r *request) error {
 
 // listNetworks responds with the networks whose postback macros are known.
 func (s *Server) listNetworks(w *response, _ *request) error {
-	return w.json(http.StatusOK, api.NetworkList{Networks: nonNil(s.opts.Networks)})
+	return w.json(http.StatusOK, salesapi.NetworkList{Networks: nonNil(s.opts.Networks)})
 }
 
 // seesConversionsOf reports whether viewer may see all conversions of a click. They may belong to the
@@ -93,7 +94,7 @@ func (s *Server) seesConversionsOf(viewer *conversions.Viewer, clickID string) b
 // retryPostback processes a refused postback again. It runs on the node that received the postback.
 func (s *Server) retryPostback(w *response, r *request) error {
 	p, err := s.opts.Postbacks.Retry(r.param)
-	if errors.Is(err, api.ErrNotRetryable) {
+	if errors.Is(err, salesapi.ErrNotRetryable) {
 		return api.NewProblem(api.KindNotFound, "%s", err)
 	}
 	if err != nil {
@@ -104,7 +105,7 @@ func (s *Server) retryPostback(w *response, r *request) error {
 }
 
 // setPostbackLink sets p.Link to the link that p's click ID refers to, if the link still exists.
-func (s *Server) setPostbackLink(p *api.PostbackRecord) {
+func (s *Server) setPostbackLink(p *salesapi.PostbackRecord) {
 	if id, _, ok := s.opts.ReadClickID(p.ClickID); ok && id.Link != nil {
 		p.Link = id.Link
 	}

@@ -7,35 +7,35 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 )
 
 // fakePostbacks lists three postbacks for a node, one minute apart.
 type fakePostbacks struct{ node string }
 
-func (p *fakePostbacks) List(f api.PostbackFilter) (list []api.PostbackRecord, err error) {
+func (p *fakePostbacks) List(f salesapi.PostbackFilter) (list []salesapi.PostbackRecord, err error) {
 	for i := range min(3, f.Limit) {
 		at := testTime.Add(-time.Duration(i) * time.Minute)
-		list = append(list, api.PostbackRecord{ID: fmt.Sprintf("%s.%d", p.node, i), Node: p.node, Time: at, Result: "refused", ClickID: f.ClickID})
+		list = append(list, salesapi.PostbackRecord{ID: fmt.Sprintf("%s.%d", p.node, i), Node: p.node, Time: at, Result: "refused", ClickID: f.ClickID})
 	}
 	return list, nil
 }
 
 func (*fakePostbacks) HandOver(context.Context, string) error { return nil }
 
-func (p *fakePostbacks) Retry(id string) (api.PostbackRecord, error) {
+func (p *fakePostbacks) Retry(id string) (salesapi.PostbackRecord, error) {
 	if strings.HasSuffix(id, ".9") {
-		return api.PostbackRecord{}, fmt.Errorf("%w: there is none", api.ErrNotRetryable)
+		return salesapi.PostbackRecord{}, fmt.Errorf("%w: there is none", salesapi.ErrNotRetryable)
 	}
-	return api.PostbackRecord{ID: p.node + ".4", Node: p.node, Time: testTime, Result: "booked", RetryOf: id}, nil
+	return salesapi.PostbackRecord{ID: p.node + ".4", Node: p.node, Time: testTime, Result: "booked", RetryOf: id}, nil
 }
 
 func TestPostbacksOfAllNodes(t *testing.T) {
 	c := newFakeCluster(t, "a", "b", "c")
 	ask := func(query string) string {
 		var v struct {
-			Postbacks []api.PostbackRecord
+			Postbacks []salesapi.PostbackRecord
 			Missing   []string `json:"missing_nodes"`
 		}
 		c.do("a", call{method: "GET", path: "/v1/postbacks" + query}).want(t, 200, "").json(t, &v)

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

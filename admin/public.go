@@ -5,7 +5,7 @@ import (
 	"context"
 	"net/http"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/internal/calendar"
 	"turnout/internal/sheet"

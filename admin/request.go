@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/spelling"
 	"turnout/raftstore/link"
 )

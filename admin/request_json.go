@@ -14,7 +14,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/charset"
 	"turnout/internal/spelling"
 	"turnout/internal/strictjson"

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // responseWriteTimeout is the time that a client has to read each chunk of a response.

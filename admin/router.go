@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A handler serves one route. If it returns an error, the server writes the error response.

@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"turnout/admin/api"
 	"turnout/admin/sso"
+	"turnout/api"
 )
 
 // These are the sets of scopes that routes require. A caller needs only one scope from a set.

@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/state/partners"

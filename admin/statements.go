@@ -13,11 +13,12 @@ import (
 	"time"
 	"unicode"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/statements"
 )
@@ -80,7 +81,7 @@ func (w *response) table(name, format string, write func(io.Writer) error) error
 
 // statementList returns the statements of a month, including those of the partners that have a
 // commission but no lines.
-func (s *Server) statementList(r *request, m statements.Month) (api.StatementList, error) {
+func (s *Server) statementList(r *request, m statements.Month) (salesapi.StatementList, error) {
 	var earning []string
 	for name, e := range s.opts.Partners.Partners() {
 		if e.Value.Terms() != nil {
@@ -89,7 +90,7 @@ func (s *Server) statementList(r *request, m statements.Month) (api.StatementLis
 	}
 	list, err := s.opts.Statements.StatementsOf(m, s.opts.Now(), earning)
 	if err != nil {
-		return api.StatementList{}, err
+		return salesapi.StatementList{}, err
 	}
 	v := reporting.DescribeStatements(m, list)
 	for i := range list {
@@ -215,7 +216,7 @@ func (s *Server) respondWithStatement(w *response, r *request, q statements.Quer
 		return statementProblem(err)
 	}
 	hideOthersClicks(r.caller, page.Lines)
-	v := api.Statement{StatementSummary: reporting.DescribeStatement(&st, !r.caller.binding.Empty()), Lines: reporting.DescribeLines(&page, q.Now)}
+	v := salesapi.Statement{StatementSummary: reporting.DescribeStatement(&st, !r.caller.binding.Empty()), Lines: reporting.DescribeLines(&page, q.Now)}
 	v.Payee = s.payeeFor(r.caller, &st)
 	if page.Next != "" {
 		v.NextCursor = &page.Next
@@ -266,7 +267,7 @@ func checkReference(text string) error {
 }
 
 // pay marks the statements in the request as paid, and returns their month.
-func (s *Server) pay(w *response, r *request, in api.PayRequest[map[string]string]) (m statements.Month, err error) {
+func (s *Server) pay(w *response, r *request, in salesapi.PayRequest[map[string]string]) (m statements.Month, err error) {
 	c := statements.Pay{Payable: map[string]statements.Money{}, By: s.author(r).Name, Reference: in.Reference}
 	if c.Month, err = parseMonthField(in.Month); err != nil {
 		return m, err
@@ -297,7 +298,7 @@ func (s *Server) pay(w *response, r *request, in api.PayRequest[map[string]strin
 
 // payStatements marks the statements of several partners as paid; see [statements.Statements.PayStatements].
 func (s *Server) payStatements(w *response, r *request) error {
-	var in api.PayRequest[map[string]string]
+	var in salesapi.PayRequest[map[string]string]
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
@@ -313,11 +314,11 @@ func (s *Server) payStatements(w *response, r *request) error {
 }
 
 func (s *Server) payStatement(w *response, r *request) error {
-	var in api.PayRequest[string]
+	var in salesapi.PayRequest[string]
 	if err := r.decode(w, &in); err != nil {
 		return err
 	}
-	m, err := s.pay(w, r, api.PayRequest[map[string]string]{Month: in.Month, Payable: map[string]map[string]string{r.param: in.Payable}, Reference: in.Reference})
+	m, err := s.pay(w, r, salesapi.PayRequest[map[string]string]{Month: in.Month, Payable: map[string]map[string]string{r.param: in.Payable}, Reference: in.Reference})
 	if err != nil {
 		return err
 	}

@@ -8,8 +8,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/statements"
 )
@@ -105,7 +106,7 @@ func (*fakeLedger) AssignConversion(context.Context, conversions.Assign) (uint64
 func TestDefaultMonthIsThatOfTheStatementTimeZone(t *testing.T) {
 	a := newRouteAPI(t)
 	for _, path := range []string{"/v1/statements", "/v1/statements/acme"} {
-		var got api.StatementList
+		var got salesapi.StatementList
 		a.get(path).want(t, 200, "").json(t, &got)
 		if got.Month != "2026-12" || got.TimeZone != "Pacific/Auckland" {
 			t.Errorf("GET %s has the month %s in %s, want 2026-12 in Pacific/Auckland", path, got.Month, got.TimeZone)
@@ -117,9 +118,9 @@ func TestSaleWithALostClickIsCreditedRatherThanApproved(t *testing.T) {
 	ledger := newFakeLedger("1")
 	ledger.entries[0].Attribution = conversions.Attribution{Doubts: conversions.ClickLost}
 	a := newTestServer(t, ledger.install)
-	var got api.Conversion
+	var got salesapi.Conversion
 	a.get("/v1/conversions/"+knownID).want(t, 200, "").json(t, &got)
-	if got.Review != api.ReviewPending || !cmp.Equal(got.ReviewReasons, []string{"click_lost"}) {
+	if got.Review != salesapi.ReviewPending || !cmp.Equal(got.ReviewReasons, []string{"click_lost"}) {
 		t.Errorf("the review is %q for %q, want pending for click_lost", got.Review, got.ReviewReasons)
 	}
 	path := "/v1/conversions/" + knownID + "/review"

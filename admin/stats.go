@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/clicklog/stats"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/stats"
 	"turnout/raftstore"
 )

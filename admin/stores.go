@@ -9,9 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/smallsort"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
 )
 
@@ -28,13 +29,13 @@ type StoreEvents interface {
 	// Webhook returns the path of a store's webhook, the events that it should subscribe to, and those that only
 	// some shops need, each with its condition.
 	Webhook(name, kind string) (path string, events []string, optional map[string]string)
-	StoreActivity() (map[string]api.StoreActivity, error)
+	StoreActivity() (map[string]salesapi.StoreActivity, error)
 	// StoreEvents returns at least the newest f.Limit events that match f, in any order.
-	StoreEvents(f api.StoreEventFilter) (events []api.StoreEvent, waiting int, err error)
+	StoreEvents(f salesapi.StoreEventFilter) (events []salesapi.StoreEvent, waiting int, err error)
 }
 
-func (s *Server) describeStore(v stores.Store) api.Store {
-	out := api.Store{Name: v.Name, Kind: v.Value.Kind, HasSecret: v.Value.Secret != "", CreatedAt: v.Created, Revision: v.Revision}
+func (s *Server) describeStore(v stores.Store) salesapi.Store {
+	out := salesapi.Store{Name: v.Name, Kind: v.Value.Kind, HasSecret: v.Value.Secret != "", CreatedAt: v.Created, Revision: v.Revision}
 	out.Path, out.Events, out.NeededIf = s.opts.StoreEvents.Webhook(v.Name, v.Value.Kind)
 	out.OptionalEvents = nonNil(slices.Sorted(maps.Keys(out.NeededIf)))
 	return out
@@ -79,7 +80,7 @@ func (s *Server) listStores(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	others, missing, err := askOtherNodes[api.StoreList](s, r)
+	others, missing, err := askOtherNodes[salesapi.StoreList](s, r)
 	if err != nil {
 		return err
 	}
@@ -90,9 +91,9 @@ func (s *Server) listStores(w *response, r *request) error {
 			activity[other.Name] = sum
 		}
 	}
-	out, all := api.StoreList{Stores: []api.StoreStatus{}, MissingNodes: missing}, s.opts.Stores.Stores()
+	out, all := salesapi.StoreList{Stores: []salesapi.StoreStatus{}, MissingNodes: missing}, s.opts.Stores.Stores()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		out.Stores = append(out.Stores, api.StoreStatus{Store: s.describeStore(all[name]), StoreActivity: activity[name]})
+		out.Stores = append(out.Stores, salesapi.StoreStatus{Store: s.describeStore(all[name]), StoreActivity: activity[name]})
 	}
 	return w.json(http.StatusOK, out)
 }
@@ -181,25 +182,25 @@ func (s *Server) listStoreEvents(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	f := api.StoreEventFilter{Store: r.param, Outcome: r.query.Get("outcome"), Order: r.query.Get("order"), Limit: int(limit)}
-	if f.Outcome != "" && !slices.Contains(api.StoreEventOutcomes, f.Outcome) {
-		return api.NewProblem(api.KindBadParameter, "outcome: is %q, want one of %s", api.Clip(f.Outcome), strings.Join(api.StoreEventOutcomes, ", ")).At("outcome", f.Outcome)
+	f := salesapi.StoreEventFilter{Store: r.param, Outcome: r.query.Get("outcome"), Order: r.query.Get("order"), Limit: int(limit)}
+	if f.Outcome != "" && !slices.Contains(salesapi.StoreEventOutcomes, f.Outcome) {
+		return api.NewProblem(api.KindBadParameter, "outcome: is %q, want one of %s", api.Clip(f.Outcome), strings.Join(salesapi.StoreEventOutcomes, ", ")).At("outcome", f.Outcome)
 	}
 	if _, ok := s.opts.Stores.Stores()[f.Store]; !ok && r.caller.forwardedBy == "" {
 		return storeNotFound(f.Store)
 	}
-	var out api.StoreEventList
+	var out salesapi.StoreEventList
 	if out.Events, out.Waiting, err = s.opts.StoreEvents.StoreEvents(f); err != nil {
 		return err
 	}
-	others, missing, err := askOtherNodes[api.StoreEventList](s, r)
+	others, missing, err := askOtherNodes[salesapi.StoreEventList](s, r)
 	if err != nil {
 		return err
 	}
 	for _, list := range others {
 		out.Events, out.Waiting = append(out.Events, list.Events...), out.Waiting+list.Waiting
 	}
-	smallsort.Stable(out.Events, func(a, b api.StoreEvent) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(out.Events, func(a, b salesapi.StoreEvent) int { return b.Time.Compare(a.Time) })
 	out.Events, out.MissingNodes = nonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
 	return w.json(http.StatusOK, out)
 }

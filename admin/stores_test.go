@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/raftstore"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
 )
 
@@ -51,12 +51,12 @@ func (fakeStores) AssignOrder(_ context.Context, c stores.Assign) (stores.Result
 	return stores.Result{Outcome: stores.Booked, Order: c.Order}, 1, nil
 }
 
-func (fakeStores) StoreActivity() (map[string]api.StoreActivity, error) {
-	return map[string]api.StoreActivity{"shop": {Waiting: 1, LastEventAt: new(time.Unix(1e9, 0))}}, nil
+func (fakeStores) StoreActivity() (map[string]salesapi.StoreActivity, error) {
+	return map[string]salesapi.StoreActivity{"shop": {Waiting: 1, LastEventAt: new(time.Unix(1e9, 0))}}, nil
 }
 
-func (fakeStores) StoreEvents(api.StoreEventFilter) (events []api.StoreEvent, waiting int, err error) {
-	return []api.StoreEvent{{Time: time.Unix(1e9, 0), Store: "shop", Outcome: api.StoreEventWaiting}}, 1, nil
+func (fakeStores) StoreEvents(salesapi.StoreEventFilter) (events []salesapi.StoreEvent, waiting int, err error) {
+	return []salesapi.StoreEvent{{Time: time.Unix(1e9, 0), Store: "shop", Outcome: salesapi.StoreEventWaiting}}, 1, nil
 }
 
 func TestStoreSecretIsNeverReturned(t *testing.T) {

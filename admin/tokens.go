@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 )
 

@@ -6,8 +6,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
 	"turnout/raftstore"

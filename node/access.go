@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/session"
 	"turnout/admin/sso"
+	"turnout/api"
 	"turnout/node/admintoken"
 	"turnout/node/datadir"
 	"turnout/node/gossip"

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"turnout/admin"
-	"turnout/admin/api"
 	"turnout/admin/importer"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/ship"
 	"turnout/node/clickids"
@@ -24,6 +24,7 @@ import (
 	"turnout/sales/files/conversionfiles"
 	"turnout/sales/files/costfiles"
 	"turnout/sales/intake"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/costs"
 	"turnout/sales/state/mappings"
@@ -79,11 +80,11 @@ func (n *Node) openAdmin() (err error) {
 		ImportConversions: conversionfiles.NewImporter(n.postbackHandler, n.store, conversions.Of(n.store)).Import,
 		ImportCosts:       costfiles.NewImporter(n.store, costs.Of(n.store), costs.Of(n.store).Earnings(), n.origins).Import,
 		ImportFields: map[string]func(string) (string, error){
-			api.MappingOfConversions: conversionfiles.FieldName, api.MappingOfCosts: costfiles.FieldName, api.MappingOfEarnings: costfiles.EarningsFieldName,
+			salesapi.MappingOfConversions: conversionfiles.FieldName, salesapi.MappingOfCosts: costfiles.FieldName, salesapi.MappingOfEarnings: costfiles.EarningsFieldName,
 		},
 
-		TryPartner: func(ctx context.Context, p partners.Partner) api.PartnerTestResult {
-			return api.PartnerTestResult(n.partners.Try(ctx, p))
+		TryPartner: func(ctx context.Context, p partners.Partner) salesapi.PartnerTestResult {
+			return salesapi.PartnerTestResult(n.partners.Try(ctx, p))
 		},
 		Erasures:    n.erasure,
 		ReadClickID: clickids.Reader{Store: n.store}.Read,

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/backups"
 	"turnout/node/copies"
 	"turnout/raftstore"

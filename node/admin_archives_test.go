@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/backups"
 	"turnout/raftstore/state/datasets"
 )

@@ -11,7 +11,7 @@ import (
 	"syscall"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/ship"
 	"turnout/internal/background"
 	"turnout/internal/outbound"

@@ -70,6 +70,7 @@ var layers = [][]string{
 	{"node"},
 	{"admin"},
 	{"sales"},
+	{"api"},
 	{"redirect", "clicklog", "raftstore"},
 	{"internal", "docs"},
 }
@@ -82,8 +83,6 @@ func layerOf(path string) int {
 // importProblem returns the reason why package name must not import path, or "" if it may.
 func importProblem(name, path string) string {
 	switch {
-	case within(name, "sales") && path == "admin/api":
-		return ""
 	case layerOf(path) < layerOf(name):
 		return "imports point down"
 	case within(name, "sales/state") && !within(path, "sales/state", "internal", "raftstore/module", "raftstore/collection", "raftstore/link", "raftstore/state/history"):
@@ -91,7 +90,7 @@ func importProblem(name, path string) string {
 	case within(name, "redirect", "clicklog") && path == "raftstore":
 		return "redirects and clicks work without the store"
 	case strings.HasPrefix(name, "node/") && path == "admin":
-		return "only package node may import the server; shared types belong in admin/api"
+		return "only package node may import the server; shared types belong in package api"
 	case name == "node" && within(path, "node/command"):
 		return "commands run a node, not the reverse"
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/datadir"
 	"turnout/raftstore/peer"
 	"turnout/scripts/testnode/inprocess"

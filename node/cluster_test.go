@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command"
 	"turnout/scripts/freeport"
 	"turnout/scripts/testnode/inprocess"

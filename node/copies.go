@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/reports"
 	"turnout/node/copies"

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

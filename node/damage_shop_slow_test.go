@@ -17,9 +17,10 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/node/config"
+	"turnout/sales/salesapi"
 	"turnout/scripts/testnode/inprocess"
 )
 
@@ -261,9 +262,9 @@ func (s *savedShop) sell(t *testing.T, txid string, clicks []string, excused fun
 		postBack(s.nodes[0], id, "payout=10&txid="+txid)
 	}
 	testwait.NoError(t, "the sales reach the partner", func() error {
-		var statement api.Statement
+		var statement salesapi.Statement
 		err := getJSON(s.nodes[0], "/v1/statements/mia", &statement)
-		lines := slices.DeleteFunc(statement.Lines, func(l api.StatementLine) bool { return l.TxID != txid || l.Commission != "1.00" })
+		lines := slices.DeleteFunc(statement.Lines, func(l salesapi.StatementLine) bool { return l.TxID != txid || l.Commission != "1.00" })
 		if len(lines) != len(clicks) && (excused == nil || !excused()) {
 			return fmt.Errorf("the statement has %+v, want %d sales: %v", lines, len(clicks), err)
 		}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/scripts/freeport"
 	"turnout/scripts/testnode/inprocess"

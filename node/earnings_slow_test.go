@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 	"turnout/scripts/testnode/inprocess"
 )
 
@@ -21,7 +21,7 @@ func TestEarningsWithoutClickIDs(t *testing.T) {
 	}
 	n.Call(201, "PUT", "/v1/partners/leo", `{"tags":["toys"],"commission":{"percent":"10"}}`)
 	day := time.Now().UTC().AddDate(0, 0, -2).Format(time.DateOnly)
-	importFile := func(query string, kite int) (result api.CostImportResult) {
+	importFile := func(query string, kite int) (result salesapi.CostImportResult) {
 		t.Helper()
 		file := fmt.Sprintf("Date Shipped,Tracking ID,Ad Fees($)\n%s,blog-20,%d.00\n%[1]s,news-20,2.00\n", day, kite)
 		if err := json.Unmarshal([]byte(n.Call(200, "POST", "/v1/import/earnings?"+query, file)), &result); err != nil {

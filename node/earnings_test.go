@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 )
 
 func TestErasureRemovesSubIDsFromCostsByClickID(t *testing.T) {
@@ -26,7 +26,7 @@ func TestErasureRemovesSubIDsFromCostsByClickID(t *testing.T) {
 		for id, cost := range map[string]int{first: amount, second: 2, shared: 4, bystander: 8, other: 16} {
 			file += fmt.Sprintf("%s,%d,USD\n", id, cost)
 		}
-		var result api.CostImportResult
+		var result salesapi.CostImportResult
 		if err := json.Unmarshal([]byte(a.Call(200, "POST", "/v1/import/costs", file)), &result); err != nil || result.Rejected > 0 {
 			t.Fatalf("the import has the result %+v and the error %v", result, err)
 		}

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

@@ -11,7 +11,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"turnout/admin/api"
+	"turnout/api"
+	"turnout/sales/salesapi"
 	"turnout/scripts/mockstore"
 	"turnout/scripts/testnode/inprocess"
 )
@@ -172,11 +173,11 @@ func checkClickIsHidden(n *inprocess.Node, token, clickID string) {
 			t.Errorf("%s shows the buyer's click ID to the partner", path)
 		}
 	}
-	var order api.Conversion
+	var order salesapi.Conversion
 	if err := json.Unmarshal([]byte(n.Call(200, "GET", "/v1/conversions/"+clickID, "")), &order); err != nil {
 		t.Fatal(err)
 	}
-	var page api.ConversionPage
+	var page salesapi.ConversionPage
 	if _, text := callAs(n, token, "GET", "/v1/conversions", ""); json.Unmarshal([]byte(text), &page) != nil || len(page.Conversions) == 0 {
 		t.Fatalf("the partner's orders are %s", text)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

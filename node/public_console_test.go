@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/durable"
 	"turnout/node/datadir"
 	"turnout/raftstore"

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // TestJoinSurvivesCanceledRequest checks that an admitted node completes its join even if the

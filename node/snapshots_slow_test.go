@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
 	"turnout/admin/sso/ssotest"
+	"turnout/api"
 	"turnout/scripts/testnode/inprocess"
 )
 

@@ -20,7 +20,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
+	"turnout/sales/salesapi"
 	"turnout/scripts/testnode/inprocess"
 )
 
@@ -72,7 +73,7 @@ func waitForOrders(n *inprocess.Node, want ...string) {
 		}
 	}()
 	n.WaitFor("the orders", func() bool {
-		var page api.ConversionPage
+		var page salesapi.ConversionPage
 		_, text := n.Try("GET", "/v1/conversions", "")
 		got = nil
 		if json.Unmarshal([]byte(text), &page) != nil {
@@ -199,7 +200,7 @@ func TestStoreOrdersReachTheLedgerReportsAndPartners(t *testing.T) {
 	})
 
 	on("conversions").Want(t, exitOK, "W-3")
-	var found api.ConversionPage
+	var found salesapi.ConversionPage
 	if err := json.Unmarshal([]byte(a.Call(200, "GET", "/v1/conversions?txid=W-3", "")), &found); err != nil || len(found.Conversions) != 1 {
 		t.Fatalf("searching by order number: %v, %v", found, err)
 	}

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 )
 

@@ -14,8 +14,8 @@ import (
 	"fmt"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkowner"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/state/partners"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

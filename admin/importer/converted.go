@@ -6,9 +6,9 @@ import (
 	"regexp"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -3,7 +3,7 @@ package importer
 import (
 	"errors"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -30,11 +30,11 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/nginx"
 	"turnout/admin/linkowner"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/background"
 	"turnout/raftstore"

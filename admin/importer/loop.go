@@ -7,9 +7,9 @@ import (
 	"regexp"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

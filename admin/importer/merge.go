@@ -9,10 +9,10 @@ import (
 	"maps"
 	"slices"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkowner"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

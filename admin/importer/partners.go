@@ -3,8 +3,8 @@ package importer
 import (
 	"errors"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

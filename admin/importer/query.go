@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile/entry"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

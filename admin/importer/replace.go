@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"io"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"reflect"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

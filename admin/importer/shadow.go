@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

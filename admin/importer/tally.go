@@ -6,8 +6,8 @@ import (
 	"hash/maphash"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )

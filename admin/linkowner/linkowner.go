@@ -9,7 +9,7 @@ import (
 	"maps"
 	"slices"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/state/partners"

@@ -21,7 +21,7 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/clicklog/stats"
 	"turnout/raftstore"

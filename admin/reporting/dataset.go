@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A Dataset is the click data of one current or former node, and the places where it is stored.

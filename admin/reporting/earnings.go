@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/clicklog/stats"
 	"turnout/internal/money"

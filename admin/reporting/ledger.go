@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/clicklog/reports/columns"
 	"turnout/clicklog/stats"

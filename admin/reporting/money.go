@@ -3,11 +3,12 @@ package reporting
 import (
 	"maps"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 )
 
 // exchangeRates converts amounts to the default currency, so that rows with several currencies can
@@ -69,7 +70,7 @@ func (x exchangeRates) addConverted(c *api.ReportCounts) {
 }
 
 // ConvertTotals returns the amounts of t in the default currency of rules.
-func ConvertTotals(t *api.ConversionTotals, rules link.Conversions) api.Converted {
+func ConvertTotals(t *salesapi.ConversionTotals, rules link.Conversions) api.Converted {
 	counts := api.ReportCounts{Revenue: t.Revenue, PendingRevenue: t.PendingRevenue, Commission: t.Commission}
 	newExchangeRates(rules).addConverted(&counts)
 	return counts.Converted

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"math/big"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/internal/money"
 )

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/reports"
 	"turnout/internal/money"
 )

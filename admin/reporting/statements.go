@@ -9,23 +9,23 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/statements"
 )
 
-func describeTotals(t *statements.Totals) api.StatementTotals {
-	return api.StatementTotals{
+func describeTotals(t *statements.Totals) salesapi.StatementTotals {
+	return salesapi.StatementTotals{
 		Lines: t.Lines, Sales: t.Sales, Revenue: t.Revenue.Strings(), Commission: t.Commission.Strings(),
 		Held: t.Held.Strings(), InReview: t.InReview.Strings(), Payable: t.Payable.Strings(), Paid: t.Paid.Strings(),
 	}
 }
 
-func describeOwed(o *statements.Owed) api.Owed {
-	v := api.Owed{StatementTotals: describeTotals(&o.Totals), Months: []string{}}
+func describeOwed(o *statements.Owed) salesapi.Owed {
+	v := salesapi.Owed{StatementTotals: describeTotals(&o.Totals), Months: []string{}}
 	for _, m := range slices.Compact(slices.Sorted(slices.Values(o.Months))) {
 		v.Months = append(v.Months, m.String())
 	}
@@ -34,14 +34,14 @@ func describeOwed(o *statements.Owed) api.Owed {
 
 // DescribeStatement converts a statement to its API form. If hideStaff is true, it omits the names of
 // the people who marked payments.
-func DescribeStatement(st *statements.Statement, hideStaff bool) api.StatementSummary {
-	v := api.StatementSummary{
-		Partner: st.Partner, Month: st.Month.String(), Status: api.StatusOpen, Total: describeTotals(&st.Totals),
+func DescribeStatement(st *statements.Statement, hideStaff bool) salesapi.StatementSummary {
+	v := salesapi.StatementSummary{
+		Partner: st.Partner, Month: st.Month.String(), Status: salesapi.StatusOpen, Total: describeTotals(&st.Totals),
 		Reopened: append([]statements.Payment{}, st.Reopened...), UnpaidMonths: []string{}, Owed: describeOwed(&st.Owed), Restore: st.Restore,
 		PendingPayout: st.PendingPayout,
 	}
 	if st.Payment != nil {
-		v.Status, v.Payment = api.StatusPaid, new(*st.Payment)
+		v.Status, v.Payment = salesapi.StatusPaid, new(*st.Payment)
 		if hideStaff {
 			v.Payment.By = ""
 		}
@@ -56,8 +56,8 @@ func DescribeStatement(st *statements.Statement, hideStaff bool) api.StatementSu
 }
 
 // DescribeStatements converts the statements of a month to their API form, and adds them up.
-func DescribeStatements(m statements.Month, list []statements.Statement) api.StatementList {
-	v := api.StatementList{Month: m.String(), Statements: []api.StatementSummary{}}
+func DescribeStatements(m statements.Month, list []statements.Statement) salesapi.StatementList {
+	v := salesapi.StatementList{Month: m.String(), Statements: []salesapi.StatementSummary{}}
 	var total statements.Totals
 	var owed statements.Owed
 	for i := range list {
@@ -73,7 +73,7 @@ func DescribeStatements(m statements.Month, list []statements.Statement) api.Sta
 
 // DescribeHistory converts all statements of one partner to their API form, and adds them up. hideStaff is as for
 // [DescribeStatement].
-func DescribeHistory(list []statements.Statement, hideStaff bool) api.StatementHistory {
+func DescribeHistory(list []statements.Statement, hideStaff bool) salesapi.StatementHistory {
 	var total statements.Totals
 	var owed statements.Owed
 	for i := range list {
@@ -84,7 +84,7 @@ func DescribeHistory(list []statements.Statement, hideStaff bool) api.StatementH
 			owed.Months = append(owed.Months, st.Month)
 		}
 	}
-	v := api.StatementHistory{Total: describeTotals(&total), Owed: describeOwed(&owed), Statements: []api.StatementSummary{}}
+	v := salesapi.StatementHistory{Total: describeTotals(&total), Owed: describeOwed(&owed), Statements: []salesapi.StatementSummary{}}
 	for _, st := range list {
 		st.Owed = owed
 		v.Statements = append(v.Statements, DescribeStatement(&st, hideStaff))
@@ -93,22 +93,22 @@ func DescribeHistory(list []statements.Statement, hideStaff bool) api.StatementH
 }
 
 // DescribeLines converts a page of lines to their API form, as they are at the given time.
-func DescribeLines(page *statements.Page, now time.Time) []api.StatementLine {
-	lines := make([]api.StatementLine, len(page.Lines))
+func DescribeLines(page *statements.Page, now time.Time) []salesapi.StatementLine {
+	lines := make([]salesapi.StatementLine, len(page.Lines))
 	for i := range page.Lines {
 		l := &page.Lines[i]
-		lines[i] = api.StatementLine{
+		lines[i] = salesapi.StatementLine{
 			Time: l.Time, Kind: l.Kind.String(), ClickID: l.ClickID, TxID: l.TxID, Link: l.Link, OrderNumber: l.Number, Coupon: l.Coupon,
 			Revenue: money.Format(l.Revenue), Currency: l.Currency,
-			Rate: l.Rate, Commission: money.Format(l.Commission), CommissionCurrency: l.CommissionCurrency, Status: api.StatusPayable,
+			Rate: l.Rate, Commission: money.Format(l.Commission), CommissionCurrency: l.CommissionCurrency, Status: salesapi.StatusPayable,
 		}
 		if !l.Due.IsZero() {
 			lines[i].HeldUntil = &l.Due
 		}
 		if hold := l.HeldFor(now); page.Paid {
-			lines[i].Status = api.StatusPaid
+			lines[i].Status = salesapi.StatusPaid
 		} else if hold != statements.NotHeld {
-			lines[i].Status, lines[i].HeldFor = api.StatusHeld, hold.String()
+			lines[i].Status, lines[i].HeldFor = salesapi.StatusHeld, hold.String()
 		}
 	}
 	return lines
@@ -116,7 +116,7 @@ func DescribeLines(page *statements.Page, now time.Time) []api.StatementLine {
 
 // DescribeCommission sets the fields of c that describe the commission of e. If hideStaff is true, it
 // omits the name of the reviewer.
-func DescribeCommission(c *api.Conversion, e *conversions.Entry, hideStaff bool) {
+func DescribeCommission(c *salesapi.Conversion, e *conversions.Entry, hideStaff bool) {
 	current, terms := e.Current(), e.Commission
 	c.NetProfit = c.Payout
 	if current.Status == conversions.Rejected {
@@ -124,7 +124,7 @@ func DescribeCommission(c *api.Conversion, e *conversions.Entry, hideStaff bool)
 	}
 	c.ReviewReasons = append([]string{}, e.ReviewReasons()...)
 	if e.InReview() {
-		c.Review = api.ReviewPending
+		c.Review = salesapi.ReviewPending
 	}
 	if terms == nil {
 		return
@@ -142,9 +142,9 @@ func DescribeCommission(c *api.Conversion, e *conversions.Entry, hideStaff bool)
 	if terms.Decision == conversions.Undecided {
 		return
 	}
-	c.Review, c.ReviewedAt = api.ReviewApproved, &terms.Reviewed
+	c.Review, c.ReviewedAt = salesapi.ReviewApproved, &terms.Reviewed
 	if terms.Decision == conversions.Declined {
-		c.Review = api.ReviewRejected
+		c.Review = salesapi.ReviewRejected
 	}
 	if !hideStaff {
 		c.ReviewedBy = terms.Reviewer
@@ -205,9 +205,9 @@ func timeCell(t *time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-func payeeCells(p *api.Payee) []string {
+func payeeCells(p *salesapi.Payee) []string {
 	if p == nil {
-		p = &api.Payee{}
+		p = &salesapi.Payee{}
 	}
 	changed := ""
 	if p.Changed {
@@ -217,7 +217,7 @@ func payeeCells(p *api.Payee) []string {
 }
 
 // WriteStatements writes a table with a row for each partner and currency.
-func WriteStatements(w io.Writer, format string, list *api.StatementList) error {
+func WriteStatements(w io.Writer, format string, list *salesapi.StatementList) error {
 	table := newStatementTable(w, format, "statements",
 		"partner month status currency sales# revenue# commission# held# in_review# payable# paid# paid_at@ paid_by reference unpaid_months "+
 			"owed_held# owed_in_review# owed_payable# owed_months time_zone restored_at@ "+

@@ -15,8 +15,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/admin/sso/ssotest"
+	"turnout/api"
 	"turnout/raftstore/link"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/alerts/webhook"
 	"turnout/node/health"
 	"turnout/raftstore/link"

@@ -3,7 +3,7 @@ package alerts
 import (
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A Condition is a kind of problem.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/durable"
 	"turnout/internal/smallsort"
 	"turnout/node/alerts/webhook"

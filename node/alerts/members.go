@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/health"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	dto "github.com/prometheus/client_model/go"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // samples holds the current values of the node's metrics, and what the checks must remember about

@@ -12,7 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/internal/smallsort"
 	"turnout/internal/spelling"

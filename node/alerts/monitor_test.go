@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/health"
 	"turnout/raftstore"
 	"turnout/raftstore/peer"

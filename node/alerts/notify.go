@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/node/alerts/webhook"
 )

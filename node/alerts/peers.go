@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 const (

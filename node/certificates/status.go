@@ -8,7 +8,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/smallsort"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/click"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/backups"
 	"turnout/node/command/client"
 	"turnout/node/usage"

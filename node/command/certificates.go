@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/raftstore/link"
 )

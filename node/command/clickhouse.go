@@ -8,11 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/click"
 	"turnout/clicklog/sink/clickhouse"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func clickHouseCommand() *cobra.Command {
@@ -74,7 +75,7 @@ Run them once the erasure is no longer pending. Until then, a node can still shi
 			if err != nil {
 				return err
 			}
-			var list api.PartnerList
+			var list salesapi.PartnerList
 			if err := c.GetJSON(cmd.Context(), "/v1/partners", &list); err != nil {
 				return err
 			}

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/scripts/testnode/inprocess"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/click"
 	"turnout/node/clickids"
 	"turnout/node/command/client"

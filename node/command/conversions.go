@@ -18,16 +18,17 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func conversionsCommand() *cobra.Command {
 	return withDefault(conversionsListCommand(), groupCommand("conversions", "List, show, add, correct and credit leads and sales",
 		conversionsListCommand(), conversionsShowCommand(), conversionsAddCommand(), conversionsCorrectCommand(), conversionsCreditCommand(),
-		conversionsReviewCommand("approve", api.ReviewApproved, "Approve a commission that is held for review"),
-		conversionsReviewCommand("reject", api.ReviewRejected, "Reject a commission that is held for review")))
+		conversionsReviewCommand("approve", salesapi.ReviewApproved, "Approve a commission that is held for review"),
+		conversionsReviewCommand("reject", salesapi.ReviewRejected, "Reject a commission that is held for review")))
 }
 
 func conversionsListCommand() *cobra.Command {
@@ -64,7 +65,7 @@ continues on another sheet after 1,048,575 rows. To see postbacks that were refu
 				_, err = cmd.OutOrStdout().Write(answer)
 				return err
 			}
-			var page api.ConversionPage
+			var page salesapi.ConversionPage
 			if err := client.Decode(answer, &page); err != nil {
 				return err
 			}
@@ -104,7 +105,7 @@ continues on another sheet after 1,048,575 rows. To see postbacks that were refu
 func cell(text string) string { return client.Printable(cmp.Or(text, "-")) }
 
 // conversionLink returns the name of c's link as reports show it.
-func conversionLink(c *api.Conversion) string {
+func conversionLink(c *salesapi.Conversion) string {
 	if c.Domain == "*" || c.Slug == "" {
 		return c.Slug
 	}
@@ -112,13 +113,13 @@ func conversionLink(c *api.Conversion) string {
 }
 
 // commissionCell formats c's commission, with the state of its review.
-func commissionCell(c *api.Conversion) string {
+func commissionCell(c *salesapi.Conversion) string {
 	return cell(strings.TrimSpace(c.Commission+" "+c.CommissionCurrency)) + choose(c.Review != "", " (review "+c.Review+")", "")
 }
 
-func printConversions(out io.Writer, list []api.Conversion) error {
+func printConversions(out io.Writer, list []salesapi.Conversion) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	commissions := slices.ContainsFunc(list, func(c api.Conversion) bool { return c.Commission+c.Review != "" })
+	commissions := slices.ContainsFunc(list, func(c salesapi.Conversion) bool { return c.Commission+c.Review != "" })
 	fmt.Fprintln(w, "TIME\tORDER\tSTATUS\tPAYOUT\tLINK\tPARTNER\tSOURCE\tCLICK"+choose(commissions, "\tCOMMISSION\tNET PROFIT", ""))
 	for _, c := range list {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s %s\t%s\t%s\t%s\t%s", c.Time.UTC().Format(time.DateTime), cell(cmp.Or(c.OrderNumber, c.TxID)), c.Status, c.Payout, c.Currency,
@@ -128,7 +129,7 @@ func printConversions(out io.Writer, list []api.Conversion) error {
 	return w.Flush()
 }
 
-func printConversionTotals(out io.Writer, t *api.ConversionTotals) error {
+func printConversionTotals(out io.Writer, t *salesapi.ConversionTotals) error {
 	list := func(amounts map[string]string) string {
 		var texts []string
 		for _, currency := range slices.Sorted(maps.Keys(amounts)) {
@@ -192,7 +193,7 @@ func (o *conversionCall) path(cmd *cobra.Command, c *client.Client, args []strin
 
 // clickOfOrder returns the click ID of the only conversion with the given order number.
 func clickOfOrder(ctx context.Context, c *client.Client, txID string) (string, error) {
-	var page api.ConversionPage
+	var page salesapi.ConversionPage
 	err := c.GetJSON(ctx, "/v1/conversions?limit=2&txid="+url.QueryEscape(txID), &page)
 	switch {
 	case err != nil:
@@ -217,7 +218,7 @@ func (o *conversionCall) send(cmd *cobra.Command, c *client.Client, method, path
 		_, err = cmd.OutOrStdout().Write(answer)
 		return err
 	}
-	var v api.Conversion
+	var v salesapi.Conversion
 	if err := client.Decode(answer, &v); err != nil {
 		return err
 	}
@@ -227,7 +228,7 @@ func (o *conversionCall) send(cmd *cobra.Command, c *client.Client, method, path
 	return printConversion(cmd.OutOrStdout(), &v)
 }
 
-func printConversion(out io.Writer, c *api.Conversion) error {
+func printConversion(out io.Writer, c *salesapi.Conversion) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "order\t%s\n", cell(strings.Join(append([]string{c.TxID}, c.OtherIDs...), ", ")))
 	fmt.Fprintf(w, "status\t%s\npayout\t%s %s\nlink\t%s\npartner\t%s\n", c.Status, c.Payout, c.Currency, cell(conversionLink(c)), cell(c.Partner)+choose(c.Assigned, " (credited by hand)", ""))
@@ -242,7 +243,7 @@ func printConversion(out io.Writer, c *api.Conversion) error {
 	}
 	if c.Review != "" {
 		for _, reason := range c.ReviewReasons {
-			fmt.Fprintf(w, "%s\t%s\n", choose(c.Review == api.ReviewPending, "held because", "was held because"), cell(cmp.Or(reviewReasons[reason], reason)))
+			fmt.Fprintf(w, "%s\t%s\n", choose(c.Review == salesapi.ReviewPending, "held because", "was held because"), cell(cmp.Or(reviewReasons[reason], reason)))
 		}
 	}
 	if c.ReviewedAt != nil {

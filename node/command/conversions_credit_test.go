@@ -9,8 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/datadir"
+	"turnout/sales/salesapi"
 	"turnout/scripts/mockstore"
 )
 
@@ -53,7 +54,7 @@ func (n *salesNode) deliver(store string, events []mockstore.Event) {
 	n.waitOutput(`"waiting":0`, "stores", store, "--json")
 }
 
-func (n *salesNode) statements() (list api.StatementList) {
+func (n *salesNode) statements() (list salesapi.StatementList) {
 	n.t.Helper()
 	if err := json.Unmarshal([]byte(n.run("statements", "--json").Want(n.t, exitOK).Out), &list); err != nil {
 		n.t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 	"turnout/scripts/testnode/inprocess"
 )
 
@@ -64,7 +64,7 @@ func (n *salesNode) orders(flags ...string) string {
 	n.t.Helper()
 	var orders []string
 	for cursor := ""; ; {
-		var page api.ConversionPage
+		var page salesapi.ConversionPage
 		out := n.run(append([]string{"conversions", "--json", "--cursor", cursor}, flags...)...).Want(n.t, exitOK).Out
 		if err := json.Unmarshal([]byte(out), &page); err != nil {
 			n.t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/charset"
 	"turnout/node/command/client"
 	"turnout/node/usage"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
 	"turnout/redirect/explain"

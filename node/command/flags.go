@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
 )

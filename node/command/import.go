@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/nginx"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
 )

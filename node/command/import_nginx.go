@@ -14,10 +14,10 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/admin/linkfile"
 	"turnout/admin/linkfile/entry"
 	"turnout/admin/linkfile/nginx"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/raftstore/link"
 )

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
 	"turnout/node/command/client"
+	"turnout/sales/salesapi"
 )
 
 func importPartnersCommand() *cobra.Command {
@@ -32,7 +32,7 @@ and their terms and links are never changed.`,
   turnout import partners names.csv --column name=Handle --commission 10% --target https://store.example/`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var result api.PartnerImportResult
+			var result salesapi.PartnerImportResult
 			name, err := uploadTable(cmd, &o, args[0], "/v1/import/partners", params, &result)
 			if err != nil {
 				return err
@@ -53,7 +53,7 @@ and their terms and links are never changed.`,
 	return cmd
 }
 
-func printPartnerImport(cmd *cobra.Command, name string, result *api.PartnerImportResult, dryRun bool) error {
+func printPartnerImport(cmd *cobra.Command, name string, result *salesapi.PartnerImportResult, dryRun bool) error {
 	errOut := cmd.ErrOrStderr()
 	printColumns(errOut, name, &result.TableColumns)
 	for _, n := range result.Notices {

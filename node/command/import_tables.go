@@ -10,8 +10,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/sales/salesapi"
 )
 
 func importConversionsCommand() *cobra.Command {
@@ -35,7 +36,7 @@ The exit status is 1 if a row was rejected.`,
   turnout import conversions december.csv --column txid='Order ref' --column payout='Your share'`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var a api.TableImportResult
+			var a salesapi.TableImportResult
 			name, err := uploadTable(cmd, &o, args[0], "/v1/import/conversions", params, &a)
 			if err != nil {
 				return err
@@ -130,7 +131,7 @@ func printColumns(w io.Writer, name string, t *api.TableColumns) {
 }
 
 // formatTableTotal formats t, as in "12.00 EUR in 2 rows with status sale".
-func formatTableTotal(t api.TableTotal) string {
+func formatTableTotal(t salesapi.TableTotal) string {
 	text := fmt.Sprintf("%s in %d %s", strings.TrimSpace(t.Amount+" "+t.Currency), t.Rows, choose(t.Rows == 1, "row", "rows"))
 	if t.Status != "" {
 		text += " with status " + t.Status
@@ -138,7 +139,7 @@ func formatTableTotal(t api.TableTotal) string {
 	return text
 }
 
-func printTableImport(cmd *cobra.Command, name string, a *api.TableImportResult, dryRun bool) error {
+func printTableImport(cmd *cobra.Command, name string, a *salesapi.TableImportResult, dryRun bool) error {
 	errOut := cmd.ErrOrStderr()
 	printColumns(errOut, name, &a.TableColumns)
 	for _, t := range a.Totals {
@@ -166,7 +167,7 @@ func printTableImport(cmd *cobra.Command, name string, a *api.TableImportResult,
 
 // importDays imports a file of amounts by day and prints the result. kind says whether they are costs or earnings.
 func importDays(cmd *cobra.Command, o *client.Options, file, kind string, params *pflag.FlagSet) error {
-	var a api.CostImportResult
+	var a salesapi.CostImportResult
 	name, err := uploadTable(cmd, o, file, "/v1/import/"+kind, params, &a)
 	if err != nil {
 		return err
@@ -212,7 +213,7 @@ costs. The exit status is 1 if a row was rejected.`,
   turnout import costs meta.xlsx --column sub2='Ad ID'`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return importDays(cmd, &o, args[0], api.MappingOfCosts, params)
+			return importDays(cmd, &o, args[0], salesapi.MappingOfCosts, params)
 		},
 	}
 	o.Register(cmd)
@@ -253,7 +254,7 @@ earnings. The exit status is 1 if a row was rejected.`,
   turnout import earnings december.csv --mapping amazon`,
 		Args: client.OneFile,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return importDays(cmd, &o, args[0], api.MappingOfEarnings, params)
+			return importDays(cmd, &o, args[0], salesapi.MappingOfEarnings, params)
 		},
 	}
 	o.Register(cmd)

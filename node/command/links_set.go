@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/sheet"
 	"turnout/node/command/client"
 	"turnout/node/usage"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
 	"turnout/admin/session"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/raftstore"
 )

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
 	"turnout/node/command/client"
+	"turnout/sales/salesapi"
 )
 
 func mappingPath(name string) string { return "/v1/mappings/" + url.PathEscape(name) }
@@ -39,7 +39,7 @@ func addMappingFlags(params *pflag.FlagSet) {
 	params.String("save-mapping", "", "after the import, save its options under this `name`")
 }
 
-func printMappings(w io.Writer, list *api.MappingList) error {
+func printMappings(w io.Writer, list *salesapi.MappingList) error {
 	fmt.Fprintln(w, "NAME\tKIND\tOPTIONS")
 	for _, m := range list.Mappings {
 		var options []string

@@ -17,9 +17,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func partnersCommand() *cobra.Command {
@@ -49,7 +50,7 @@ func partnersListCommand() *cobra.Command {
 
 func partnerPath(name string) string { return "/v1/partners/" + url.PathEscape(name) }
 
-func printPartners(w io.Writer, v *api.PartnerList) error {
+func printPartners(w io.Writer, v *salesapi.PartnerList) error {
 	fmt.Fprintln(w, "PARTNER\tWAITING\tSENT\tREFUSED\tPROBLEM")
 	for _, p := range v.Partners {
 		fmt.Fprintf(w, "%s\t%d\t%d\t%d\t%s\n", p.Name, p.Waiting, p.Sent, p.Refused, client.Printable(cmp.Or(p.Problem, "-")))
@@ -233,7 +234,7 @@ func partnersRefusedCommand() *cobra.Command {
 	return tableCommand("refused NAME", "List the last 1,000 postbacks that a partner refused, with its responses", argsBetween(1, 1, "the name of a partner"), path, printRefused)
 }
 
-func printRefused(w io.Writer, v *api.RefusedPostbackList) error {
+func printRefused(w io.Writer, v *salesapi.RefusedPostbackList) error {
 	fmt.Fprintln(w, "TIME\tSALE\tORDER\tANSWER")
 	for _, p := range v.Postbacks {
 		fmt.Fprintf(w, "%s\t%s %s %s\t%s\t%s\n", p.Time.UTC().Format(time.DateTime), p.Status, p.Payout, p.Currency,
@@ -266,7 +267,7 @@ func partnersTestCommand() *cobra.Command {
 number. Nothing is counted.`,
 		Args: argsBetween(1, 1, "the name of a partner"),
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var v api.PartnerTestResult
+			var v salesapi.PartnerTestResult
 			if err := c.SendJSON(cmd.Context(), http.MethodPost, partnerPath(args[0])+"/test", nil, &v); err != nil {
 				return err
 			}

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
 	"turnout/sales/files/payoutfile"
+	"turnout/sales/salesapi"
 )
 
 func payoutsCommand() *cobra.Command {
@@ -38,7 +38,7 @@ func payoutsListCommand() *cobra.Command {
 		Example: "  turnout payouts list",
 		Args:    noArgs,
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, _ []string) error {
-			var list api.PayoutList
+			var list salesapi.PayoutList
 			if err := c.GetJSON(cmd.Context(), "/v1/payouts", &list); err != nil {
 				return err
 			}
@@ -73,13 +73,13 @@ partners can't be paid in another way. Sales and refunds that arrive meanwhile d
   turnout payouts create wise`,
 		Args: argsBetween(1, 1, "paypal or wise"),
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			in := api.PayoutRequest{Service: args[0]}
+			in := salesapi.PayoutRequest{Service: args[0]}
 			if minimum != "" {
 				if in.Minimum, err = parseAmounts("--minimum", minimum); err != nil {
 					return err
 				}
 			}
-			var p api.Payout
+			var p salesapi.Payout
 			if err := c.SendJSON(cmd.Context(), http.MethodPost, fmt.Sprint("/v1/payouts?dry_run=", dryRun), in, &p); err != nil {
 				return err
 			}
@@ -109,7 +109,7 @@ func payoutsShowCommand() *cobra.Command {
 		Example: "  turnout payouts show PK3M7Q2A",
 		Args:    payoutIDArg,
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var p api.Payout
+			var p salesapi.Payout
 			if err := c.GetJSON(cmd.Context(), payoutPath(args[0]), &p); err != nil {
 				return err
 			}
@@ -134,7 +134,7 @@ func payoutsDownloadCommand() *cobra.Command {
 			if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 				return usage.Errorf("--dir: is %q, want an existing directory", dir)
 			}
-			var p api.Payout
+			var p salesapi.Payout
 			if err := c.GetJSON(cmd.Context(), payoutPath(args[0])+"?consistent=true", &p); err != nil {
 				return err
 			}
@@ -192,7 +192,7 @@ func payoutsCancelCommand() *cobra.Command {
 }
 
 func closePayout(cmd *cobra.Command, c *client.Client, path string, body any) error {
-	var p api.Payout
+	var p salesapi.Payout
 	if err := c.SendJSON(cmd.Context(), http.MethodPost, path, body, &p); err != nil {
 		return withFlagNames(err)
 	}
@@ -200,11 +200,11 @@ func closePayout(cmd *cobra.Command, c *client.Client, path string, body any) er
 	return err
 }
 
-func describePayout(p *api.Payout) string {
+func describePayout(p *salesapi.Payout) string {
 	return fmt.Sprintf("payout %s of %s through %s is %s", p.ID, formatAmounts(p.Total), p.Service, p.Status)
 }
 
-func printPayout(cmd *cobra.Command, p *api.Payout, asJSON bool) error {
+func printPayout(cmd *cobra.Command, p *salesapi.Payout, asJSON bool) error {
 	defer printPayoutWarnings(cmd.ErrOrStderr(), p)
 	if asJSON {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(p)
@@ -231,7 +231,7 @@ func printPayout(cmd *cobra.Command, p *api.Payout, asJSON bool) error {
 	return w.Flush()
 }
 
-func printPayoutWarnings(out io.Writer, p *api.Payout) {
+func printPayoutWarnings(out io.Writer, p *salesapi.Payout) {
 	if !p.ClosedAt.IsZero() {
 		return
 	}
@@ -244,7 +244,7 @@ func printPayoutWarnings(out io.Writer, p *api.Payout) {
 	}
 }
 
-func printChangedPayee(out io.Writer, partner string, p *api.Payee) {
+func printChangedPayee(out io.Writer, partner string, p *salesapi.Payee) {
 	if p != nil && p.Changed {
 		fmt.Fprintf(out, "warning: the payout details of %s were changed at %s; confirm them before you pay\n", partner, formatDate(&p.SetAt, ""))
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 )
 
 func TestPayoutFromExportToPayment(t *testing.T) {
@@ -23,7 +23,7 @@ func TestPayoutFromExportToPayment(t *testing.T) {
 	manager := n.as(`{"scopes":["manage"],"name":"max"}`)
 	create := func(wantChanged bool) string {
 		t.Helper()
-		var p api.Payout
+		var p salesapi.Payout
 		if err := json.Unmarshal([]byte(manager.run("payouts", "create", "paypal", "--json").Want(t, exitOK).Out), &p); err != nil {
 			t.Fatal(err)
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func postbacksListCommand() *cobra.Command {
@@ -38,7 +38,7 @@ func postbacksListCommand() *cobra.Command {
 				_, err = cmd.OutOrStdout().Write(answer)
 				return err
 			}
-			var page api.PostbackList
+			var page salesapi.PostbackList
 			if err := client.Decode(answer, &page); err != nil {
 				return err
 			}
@@ -59,7 +59,7 @@ func postbacksListCommand() *cobra.Command {
 	return cmd
 }
 
-func printPostbacks(out io.Writer, list []api.PostbackRecord) error {
+func printPostbacks(out io.Writer, list []salesapi.PostbackRecord) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TIME\tID\tRESULT\tSALE\tORDER\tCLICK\tREASON")
 	for _, p := range list {
@@ -107,7 +107,7 @@ func postbacksRetryCommand() *cobra.Command {
 
 // refusedPostbacks returns the IDs of the refused postbacks that can be retried, oldest first.
 func refusedPostbacks(ctx context.Context, c *client.Client) (ids []string, err error) {
-	var page api.PostbackList
+	var page salesapi.PostbackList
 	if err := c.GetJSON(ctx, "/v1/postbacks?result=refused&limit=1000", &page); err != nil {
 		return nil, err
 	}
@@ -122,11 +122,11 @@ func refusedPostbacks(ctx context.Context, c *client.Client) (ids []string, err 
 func retryPostbacks(cmd *cobra.Command, c *client.Client, ids []string) error {
 	refused := 0
 	for _, id := range ids {
-		var p api.PostbackRecord
+		var p salesapi.PostbackRecord
 		if err := c.SendJSON(cmd.Context(), http.MethodPost, "/v1/postbacks/"+url.PathEscape(id)+"/retry", nil, &p); err != nil {
 			return err
 		}
-		if p.Result == api.PostbackRefused {
+		if p.Result == salesapi.PostbackRefused {
 			refused++
 		}
 		fmt.Fprintf(cmd.OutOrStdout(), "%s %s\n", id, strings.TrimSuffix(p.Result+": "+client.Printable(p.Reason), ": "))

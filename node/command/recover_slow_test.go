@@ -10,7 +10,7 @@ import (
 	"slices"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/peer"
 	"turnout/scripts/testnode/inprocess"
 )

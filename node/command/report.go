@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/dimension"
 	"turnout/node/command/client"
 )

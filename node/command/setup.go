@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/node/command/client"
 	"turnout/node/usage"

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"turnout/admin/api"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func statementsCommand() *cobra.Command {
@@ -88,7 +88,7 @@ turnout statements pay marks one month, and turnout payouts pays all months thro
 			case len(args) == 1:
 				return printStatement(cmd, answer)
 			}
-			var list api.StatementList
+			var list salesapi.StatementList
 			if err := client.Decode(answer, &list); err != nil {
 				return err
 			}
@@ -111,7 +111,7 @@ turnout statements pay marks one month, and turnout payouts pays all months thro
 
 // printOwed prints what is owed across all months, in total and to each of the partners in list. It prints nothing
 // if zone is empty, because the response is then from a version that doesn't have these sums.
-func printOwed(out io.Writer, list []api.StatementSummary, total *api.Owed, zone string) error {
+func printOwed(out io.Writer, list []salesapi.StatementSummary, total *salesapi.Owed, zone string) error {
 	if zone == "" {
 		return nil
 	}
@@ -122,7 +122,7 @@ func printOwed(out io.Writer, list []api.StatementSummary, total *api.Owed, zone
 		fmt.Fprintln(w, "Owed now, across all months:\nPARTNER\tPAYABLE\tHELD\tOF THAT, IN REVIEW\tOPEN MONTHS")
 	}
 	rows := 0
-	row := func(name string, o *api.Owed) {
+	row := func(name string, o *salesapi.Owed) {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", name, formatAmounts(o.Payable), formatAmounts(o.Held), formatAmounts(o.InReview), strings.Join(o.Months, ", "))
 		rows++
 	}
@@ -140,13 +140,13 @@ func printOwed(out io.Writer, list []api.StatementSummary, total *api.Owed, zone
 
 // printPaymentWarnings names the statements in list whose payment a restore may have forgotten, and the open
 // ones whose payout details have changed or whose partner is in a pending payout.
-func printPaymentWarnings(out io.Writer, list []api.StatementSummary) {
+func printPaymentWarnings(out io.Writer, list []salesapi.StatementSummary) {
 	var names []string
-	var last api.StatementSummary
+	var last salesapi.StatementSummary
 	for _, st := range list {
 		if st.PendingPayout != "" {
 			fmt.Fprintf(out, "note: %s is in the payout %s, which isn't marked as paid yet\n", st.Partner, st.PendingPayout)
-		} else if st.Status == api.StatusOpen && st.Total.Lines > 0 {
+		} else if st.Status == salesapi.StatusOpen && st.Total.Lines > 0 {
 			printChangedPayee(out, st.Partner, st.Payee)
 		}
 		if st.Restore != nil {
@@ -160,10 +160,10 @@ func printPaymentWarnings(out io.Writer, list []api.StatementSummary) {
 }
 
 // printStatements prints a row for each statement, and one for total unless that is nil.
-func printStatements(cmd *cobra.Command, list []api.StatementSummary, total *api.StatementTotals) error {
+func printStatements(cmd *cobra.Command, list []salesapi.StatementSummary, total *salesapi.StatementTotals) error {
 	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "PARTNER\tMONTH\tSTATUS\tSALES\tREVENUE\tCOMMISSION\tHELD\tPAYABLE\tPAID")
-	row := func(name string, t *api.StatementTotals) {
+	row := func(name string, t *salesapi.StatementTotals) {
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\n", name, t.Sales,
 			formatAmounts(t.Revenue), formatAmounts(t.Commission), formatAmounts(t.Held), formatAmounts(t.Payable), formatAmounts(t.Paid))
 	}
@@ -189,11 +189,11 @@ func printStatements(cmd *cobra.Command, list []api.StatementSummary, total *api
 
 // printStatement prints the statement in a response, with its payments and lines.
 func printStatement(cmd *cobra.Command, answer []byte) error {
-	var st api.Statement
+	var st salesapi.Statement
 	if err := client.Decode(answer, &st); err != nil {
 		return err
 	}
-	out, list := cmd.OutOrStdout(), []api.StatementSummary{st.StatementSummary}
+	out, list := cmd.OutOrStdout(), []salesapi.StatementSummary{st.StatementSummary}
 	if err := printOwed(out, list, &st.Owed, st.TimeZone); err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func printStatement(cmd *cobra.Command, answer []byte) error {
 	return printLines(out, st.Lines)
 }
 
-func printLines(out io.Writer, lines []api.StatementLine) error {
+func printLines(out io.Writer, lines []salesapi.StatementLine) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nTIME\tKIND\tORDER\tLINK\tREVENUE\tRATE\tCOMMISSION\tSTATUS")
 	for _, l := range lines {
@@ -233,7 +233,7 @@ func printLines(out io.Writer, lines []api.StatementLine) error {
 
 func statementsPayCommand() *cobra.Command {
 	var o client.Options
-	var pay api.PayRequest[map[string]string]
+	var pay salesapi.PayRequest[map[string]string]
 	var yes bool
 	var amount string
 	cmd := &cobra.Command{
@@ -282,7 +282,7 @@ To take back a mistake, use turnout statements reopen.`,
 			if err != nil {
 				return err
 			}
-			var list api.StatementList
+			var list salesapi.StatementList
 			if err := c.SendJSON(cmd.Context(), http.MethodPost, "/v1/statements/pay", pay, &list); err != nil {
 				return withFlagNames(err)
 			}
@@ -304,17 +304,17 @@ To take back a mistake, use turnout statements reopen.`,
 
 // statementsToPay returns the statement of the partner in args, or else all open statements that have
 // lines and wait for no payout.
-func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month string) (due []api.StatementSummary, err error) {
+func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month string) (due []salesapi.StatementSummary, err error) {
 	path := statementPath(args) + "?consistent=true&month=" + url.QueryEscape(month)
 	if len(args) == 1 {
-		var st api.Statement
+		var st salesapi.Statement
 		err := c.GetJSON(cmd.Context(), path+"&limit=1", &st)
-		return []api.StatementSummary{st.StatementSummary}, err
+		return []salesapi.StatementSummary{st.StatementSummary}, err
 	}
-	var list api.StatementList
+	var list salesapi.StatementList
 	err = c.GetJSON(cmd.Context(), path, &list)
 	for _, st := range list.Statements {
-		if st.Status == api.StatusOpen && st.Total.Lines > 0 && st.PendingPayout == "" {
+		if st.Status == salesapi.StatusOpen && st.Total.Lines > 0 && st.PendingPayout == "" {
 			due = append(due, st)
 		}
 	}
@@ -347,11 +347,11 @@ Use this only if the money was not sent. To change a sale that was really paid, 
 		Example: `  turnout statements reopen mia --month 2026-11`,
 		Args:    argsBetween(1, 1, "the name of a partner"),
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
-			var st api.Statement
+			var st salesapi.Statement
 			if err := c.SendJSON(cmd.Context(), http.MethodPost, statementPath(args)+"/reopen", map[string]string{"month": month}, &st); err != nil {
 				return withFlagNames(err)
 			}
-			return printStatements(cmd, []api.StatementSummary{st.StatementSummary}, nil)
+			return printStatements(cmd, []salesapi.StatementSummary{st.StatementSummary}, nil)
 		}),
 	}
 	o.Register(cmd)

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
 	"turnout/internal/testwait"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/statements"
 	"turnout/scripts/testnode/inprocess"
 )
@@ -49,7 +49,7 @@ func (n *salesNode) waitOutput(want string, args ...string) (out string) {
 // monthOf waits until an order's click is known, and returns the month of the order and the next one.
 func (n *salesNode) monthOf(order string) (month, next string) {
 	n.t.Helper()
-	var c api.Conversion
+	var c salesapi.Conversion
 	if err := json.Unmarshal([]byte(n.waitOutput(`"click":{`, "conversions", "show", "--txid", order, "--json")), &c); err != nil {
 		n.t.Fatal(err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/stats"
 	"turnout/node/command/client"
 	"turnout/node/usage"

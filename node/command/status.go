@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/mod/semver"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/ship"
 	"turnout/node/command/client"
 	"turnout/raftstore"

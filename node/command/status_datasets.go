@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // printClickData prints which click data has only one copy, is missing, or waits for a sink.

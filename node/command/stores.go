@@ -16,10 +16,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/smallsort"
 	"turnout/node/command/client"
 	"turnout/node/usage"
+	"turnout/sales/salesapi"
 )
 
 func storePath(name string) string { return "/v1/stores/" + url.PathEscape(name) }
@@ -36,7 +37,7 @@ func storesCommand() *cobra.Command {
 
 func storesListCommand() *cobra.Command {
 	var o client.Options
-	var f api.StoreEventFilter
+	var f salesapi.StoreEventFilter
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "list [NAME]",
@@ -61,7 +62,7 @@ Each node keeps the last 1,000 events of each store, and its last 20 refused cal
 			if err != nil {
 				return err
 			}
-			var list api.StoreList
+			var list salesapi.StoreList
 			if err := c.GetJSON(cmd.Context(), "/v1/stores", &list); err != nil {
 				return err
 			}
@@ -71,17 +72,17 @@ Each node keeps the last 1,000 events of each store, and its last 20 refused cal
 					names = append(names, s.Name)
 				}
 			}
-			list.Stores = slices.DeleteFunc(list.Stores, func(s api.StoreStatus) bool { return !slices.Contains(names, s.Name) })
-			events := []api.StoreEvent{}
+			list.Stores = slices.DeleteFunc(list.Stores, func(s salesapi.StoreStatus) bool { return !slices.Contains(names, s.Name) })
+			events := []salesapi.StoreEvent{}
 			query := url.Values{"limit": {strconv.Itoa(f.Limit)}, "outcome": {f.Outcome}, "order": {f.Order}}
 			for _, name := range names {
-				var page api.StoreEventList
+				var page salesapi.StoreEventList
 				if err := c.GetJSON(cmd.Context(), storePath(name)+"/events?"+query.Encode(), &page); err != nil {
 					return withFlagNames(err)
 				}
 				events, list.MissingNodes = append(events, page.Events...), append(list.MissingNodes, page.MissingNodes...)
 			}
-			smallsort.Stable(events, func(a, b api.StoreEvent) int { return b.Time.Compare(a.Time) })
+			smallsort.Stable(events, func(a, b salesapi.StoreEvent) int { return b.Time.Compare(a.Time) })
 			events, list.MissingNodes = events[:max(min(len(events), f.Limit), 0)], slices.Compact(slices.Sorted(slices.Values(list.MissingNodes)))
 			if len(list.MissingNodes) > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "The events on these nodes are missing, because they did not respond: %s\n", strings.Join(list.MissingNodes, ", "))
@@ -100,7 +101,7 @@ Each node keeps the last 1,000 events of each store, and its last 20 refused cal
 	return cmd
 }
 
-func printStores(out io.Writer, stores []api.StoreStatus, events []api.StoreEvent) error {
+func printStores(out io.Writer, stores []salesapi.StoreStatus, events []salesapi.StoreEvent) error {
 	if len(stores) == 0 {
 		_, err := fmt.Fprintln(out, "No store is connected. Connect one with: turnout stores set NAME --kind KIND --secret SECRET")
 		return err
@@ -143,7 +144,7 @@ The secret is stored encrypted, with a key that isn't in backups: after a restor
 		Example: `  turnout stores set shop --kind shopify --secret "$SECRET" --host go.example.com`,
 		Args:    argsBetween(1, 1, "the name of a store"),
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			var store api.Store
+			var store salesapi.Store
 			if kind == "" {
 				if err := c.GetJSON(cmd.Context(), storePath(args[0]), &store); client.HasKind(err, api.KindNotFound) {
 					return usage.Errorf("--kind: a new store needs one; want stripe, shopify or woocommerce")

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/internal/retry"
 )

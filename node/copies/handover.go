@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/raftstore"
 	"turnout/raftstore/module"

@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/durable"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/admin/reporting"
+	"turnout/api"
 	"turnout/internal/smallsort"
 	"turnout/raftstore/state/datasets"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/module"
 	"turnout/raftstore/peer"
 	"turnout/raftstore/state/datasets"

@@ -10,12 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/click"
 	"turnout/internal/money"
 	"turnout/node/demo/shop"
 	"turnout/raftstore/link"
 	"turnout/redirect"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
@@ -175,7 +176,7 @@ func (p *past) book(s *sale) error {
 	}
 	header, body := s.webhook()
 	res := p.node.Orders.StoreCallAt(&redirect.StoreCall{Store: storeName, Header: header.Get, Body: []byte(body)}, s.reported)
-	if res.Outcome != api.StoreEventBooked && res.Outcome != api.StoreEventWaiting {
+	if res.Outcome != salesapi.StoreEventBooked && res.Outcome != salesapi.StoreEventWaiting {
 		return fmt.Errorf("order %d is %s: %s", s.number, res.Outcome, res.Reason)
 	}
 	return nil
@@ -212,11 +213,11 @@ func (p *past) checkReports(ctx context.Context) error {
 func (p *past) payStatements(ctx context.Context, month string) error {
 	// A hold can end between the two requests. The node then refuses the outdated amounts.
 	return await(ctx, func() error {
-		var list api.StatementList
+		var list salesapi.StatementList
 		if err := p.get(ctx, "/v1/statements?month="+month, &list); err != nil {
 			return err
 		}
-		payment := api.PayRequest[map[string]string]{Month: month, Payable: map[string]map[string]string{}, Reference: "Bank transfer " + month}
+		payment := salesapi.PayRequest[map[string]string]{Month: month, Payable: map[string]map[string]string{}, Reference: "Bank transfer " + month}
 		for _, s := range list.Statements {
 			if s.Total.Lines > 0 {
 				payment.Payable[s.Partner] = s.Total.Payable

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // Links that need special treatment.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/click"
 	"turnout/clicklog/reports"

@@ -18,7 +18,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/raftstore"
 	"turnout/raftstore/state/erasures"

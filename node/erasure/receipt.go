@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/raftstore"
 	"turnout/raftstore/module"

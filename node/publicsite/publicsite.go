@@ -18,7 +18,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 	"turnout/redirect"
 )

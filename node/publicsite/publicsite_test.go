@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/redirect"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 const (

@@ -28,7 +28,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/outbound"
 	"turnout/internal/retry"
 	"turnout/raftstore/link"

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/click"
 	"turnout/raftstore"

@@ -4,15 +4,16 @@ import (
 	"context"
 	"errors"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/redirect"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
 // BookByHand books a conversion or a correction that a person has entered. A new conversion must
 // pass the same checks as a postback; a correction is accepted even after the conversion window.
 // Refusals are returned as an [*api.Problem].
-func (h *Handler) BookByHand(ctx context.Context, m api.ManualConversion) error {
+func (h *Handler) BookByHand(ctx context.Context, m salesapi.ManualConversion) error {
 	err := h.bookByHand(ctx, m)
 	if refused, ok := errors.AsType[*refusal](err); ok && refused.Status < 500 {
 		return api.NewProblem(api.KindInvalid, "%s: %s", refused.Parameter, refused.Detail).At(refused.Parameter, m.ClickID)
@@ -22,7 +23,7 @@ func (h *Handler) BookByHand(ctx context.Context, m api.ManualConversion) error 
 	return err
 }
 
-func (h *Handler) bookByHand(ctx context.Context, m api.ManualConversion) (err error) {
+func (h *Handler) bookByHand(ctx context.Context, m salesapi.ManualConversion) (err error) {
 	settings := h.store.Settings()
 	rules := settings.ConversionSettings()
 	var c *conversions.Conversion

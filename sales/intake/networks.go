@@ -1,14 +1,14 @@
 package intake
 
 import (
-	"turnout/admin/api"
 	"turnout/redirect/postback"
+	"turnout/sales/salesapi"
 )
 
 // Networks describes the networks whose macros are known, sorted by name.
-func Networks() (list []api.Network) {
+func Networks() (list []salesapi.Network) {
 	for _, n := range postback.Networks {
-		list = append(list, api.Network{
+		list = append(list, salesapi.Network{
 			Name: n.Name, Title: n.Title, ClickParameter: n.ClickParam, Query: n.Query,
 			HasTxID: n.Sends(postback.TxID), HasCurrency: n.Sends(postback.Currency), Note: n.Note, Unconfirmed: n.Unconfirmed,
 		})

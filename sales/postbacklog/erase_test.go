@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 )
 
 func TestEraseDeletesThePostbacksOfAClick(t *testing.T) {
@@ -18,7 +18,7 @@ func TestEraseDeletesThePostbacksOfAClick(t *testing.T) {
 	}
 	addPostback(l, "click_id="+theirs+"&txid=4", booked)
 	got := ""
-	for _, p := range list(t, l, api.PostbackFilter{}) {
+	for _, p := range list(t, l, salesapi.PostbackFilter{}) {
 		got += p.TxID
 	}
 	if got != "42" {

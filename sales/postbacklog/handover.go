@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/durable"
 )
 

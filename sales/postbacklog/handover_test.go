@@ -9,7 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
+	"turnout/sales/salesapi"
 )
 
 func TestInterruptedHandOver(t *testing.T) {
@@ -17,7 +18,7 @@ func TestInterruptedHandOver(t *testing.T) {
 	to, _ := open(t, t.TempDir())
 	from.node, from.now = "leaving", func() time.Time { return time.Now().AddDate(0, 0, -3) }
 	addPostback(from, "click_id=abc&txid=retried", refused)
-	if _, err := from.Retry(list(t, from, api.PostbackFilter{})[0].ID); err != nil {
+	if _, err := from.Retry(list(t, from, salesapi.PostbackFilter{})[0].ID); err != nil {
 		t.Fatal(err)
 	}
 	addPostback(from, "click_id=abc&txid=waiting", refused)
@@ -43,11 +44,11 @@ func TestInterruptedHandOver(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	onlyRefused := api.PostbackFilter{Result: api.PostbackRefused}
+	onlyRefused := salesapi.PostbackFilter{Result: salesapi.PostbackRefused}
 	if got := list(t, from, onlyRefused); len(got) > 0 {
 		t.Errorf("the leaving node still lists %+v", got)
 	}
-	if got := list(t, to, api.PostbackFilter{Limit: 1}); got[0].TxID != "own" {
+	if got := list(t, to, salesapi.PostbackFilter{Limit: 1}); got[0].TxID != "own" {
 		t.Errorf("the newest postback is %+v", got)
 	}
 	got := list(t, to, onlyRefused)
@@ -57,7 +58,7 @@ func TestInterruptedHandOver(t *testing.T) {
 	if _, err := to.Retry(got[1].ID); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := to.Retry(got[1].ID); !errors.Is(err, api.ErrNotRetryable) {
+	if _, err := to.Retry(got[1].ID); !errors.Is(err, salesapi.ErrNotRetryable) {
 		t.Errorf("the second retry: %v", err)
 	}
 }

@@ -21,9 +21,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
 	"turnout/redirect"
 	"turnout/redirect/postback"
+	"turnout/sales/salesapi"
 )
 
 const (
@@ -126,7 +126,7 @@ func (l *Log) flush() {
 	var refused, accepted []byte
 	for i := range queue {
 		v := l.newRecord(&queue[i])
-		if v.Result == api.PostbackRefused {
+		if v.Result == salesapi.PostbackRefused {
 			refused = v.appendJSON(refused)
 			continue
 		}
@@ -157,14 +157,14 @@ func (l *Log) flush() {
 }
 
 // List returns up to f.Limit postbacks that match f, newest first.
-func (l *Log) List(f api.PostbackFilter) (list []api.PostbackRecord, err error) {
+func (l *Log) List(f salesapi.PostbackFilter) (list []salesapi.PostbackRecord, err error) {
 	l.flush()
 	oldest := l.now().Add(-retention)
 	if f.Since.After(oldest) {
 		oldest = f.Since
 	}
 	for _, from := range []*segmentLog{&l.refused, &l.accepted} {
-		if f.Result != "" && (f.Result == api.PostbackRefused) != (from == &l.refused) {
+		if f.Result != "" && (f.Result == salesapi.PostbackRefused) != (from == &l.refused) {
 			continue
 		}
 		err := scanRecords(from, oldest, f.Limit, f.ClickID, func(v *record, retried bool) bool {
@@ -182,7 +182,7 @@ func (l *Log) List(f api.PostbackFilter) (list []api.PostbackRecord, err error) 
 			return nil, err
 		}
 	}
-	slices.SortStableFunc(list, func(a, b api.PostbackRecord) int { return b.Time.Compare(a.Time) })
+	slices.SortStableFunc(list, func(a, b salesapi.PostbackRecord) int { return b.Time.Compare(a.Time) })
 	return list[:min(len(list), f.Limit)], nil
 }
 
@@ -212,7 +212,7 @@ func scanRecords(from *segmentLog, since time.Time, limit int, id string, fn fun
 // Retry processes a refused postback again, as if its sender had repeated it, and returns the
 // record of the new attempt. It fails if the postback is unknown, was already accepted or was not
 // stored completely.
-func (l *Log) Retry(id string) (api.PostbackRecord, error) {
+func (l *Log) Retry(id string) (salesapi.PostbackRecord, error) {
 	l.flush()
 	var found *record
 	accepted := false
@@ -224,13 +224,13 @@ func (l *Log) Retry(id string) (api.PostbackRecord, error) {
 	})
 	switch {
 	case err != nil:
-		return api.PostbackRecord{}, err
+		return salesapi.PostbackRecord{}, err
 	case found == nil:
-		return api.PostbackRecord{}, fmt.Errorf("%w: node %s has no refused postback %q from the last 30 days", api.ErrNotRetryable, l.node, id)
+		return salesapi.PostbackRecord{}, fmt.Errorf("%w: node %s has no refused postback %q from the last 30 days", salesapi.ErrNotRetryable, l.node, id)
 	case accepted:
-		return api.PostbackRecord{}, fmt.Errorf("%w: %s was already accepted", api.ErrNotRetryable, id)
+		return salesapi.PostbackRecord{}, fmt.Errorf("%w: %s was already accepted", salesapi.ErrNotRetryable, id)
 	case found.Query == "":
-		return api.PostbackRecord{}, fmt.Errorf("%w: %s is incomplete; ask the sender to report it again", api.ErrNotRetryable, id)
+		return salesapi.PostbackRecord{}, fmt.Errorf("%w: %s is incomplete; ask the sender to report it again", salesapi.ErrNotRetryable, id)
 	}
 	form, report, err := found.parse()
 	r := queuedPostback{form: form, p: redirect.ReportedPostback(&report), retryOf: found.ID}

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/redirect"
 	"turnout/redirect/postback"
+	"turnout/sales/salesapi"
 )
 
 // A fakeHandler records the last postback and returns a fixed response.
@@ -53,7 +53,7 @@ func addPostback(l *Log, query string, a redirect.PostbackResponse) {
 	l.Add(f, &p, &a)
 }
 
-func list(t *testing.T, l *Log, f api.PostbackFilter) []api.PostbackRecord {
+func list(t *testing.T, l *Log, f salesapi.PostbackFilter) []salesapi.PostbackRecord {
 	t.Helper()
 	if f.Limit == 0 {
 		f.Limit = 100
@@ -72,7 +72,7 @@ func TestRetry(t *testing.T) {
 	addPostback(l, "click_id=def&txid=7&payout=6&token=al_tokenid_topsecret&x_secret=deep", refused)
 	l.flush()
 	l, d := open(t, dir) // as after a restart
-	all := list(t, l, api.PostbackFilter{})
+	all := list(t, l, salesapi.PostbackFilter{})
 	if len(all) != 2 || all[0].Result != "refused" || all[1].Result != "booked" {
 		t.Fatalf("got %+v", all)
 	}
@@ -98,10 +98,10 @@ func TestRetry(t *testing.T) {
 			t.Errorf("%s was sent again", id)
 		}
 	}
-	if got := list(t, l, api.PostbackFilter{Result: "refused"}); len(got) != 2 || !got[1].Retried || got[0].Retried {
+	if got := list(t, l, salesapi.PostbackFilter{Result: "refused"}); len(got) != 2 || !got[1].Retried || got[0].Retried {
 		t.Errorf("the refused ones are %+v", got)
 	}
-	if got := list(t, l, api.PostbackFilter{ClickID: "def", Limit: 1}); len(got) != 1 || got[0].Result != "booked" {
+	if got := list(t, l, salesapi.PostbackFilter{ClickID: "def", Limit: 1}); len(got) != 1 || got[0].Result != "booked" {
 		t.Errorf("the last one of a click is %+v", got)
 	}
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
@@ -123,7 +123,7 @@ func TestRetention(t *testing.T) {
 		l.flush()
 		now = now.Add(24 * time.Hour)
 	}
-	if got := list(t, l, api.PostbackFilter{}); len(got) != 30 {
+	if got := list(t, l, salesapi.PostbackFilter{}); len(got) != 30 {
 		t.Errorf("%d are there, want those of 30 days", len(got))
 	}
 	if names, err := l.refused.segments(); err != nil || len(names) > 32 {
@@ -175,7 +175,7 @@ func TestWrongClock(t *testing.T) {
 		addPostback(l, "click_id=abc&payout=1", refused)
 		l.flush()
 	}
-	got := list(t, l, api.PostbackFilter{})
+	got := list(t, l, salesapi.PostbackFilter{})
 	if len(got) != 3 {
 		t.Fatalf("got %+v, want all but the postback that is dated a year ago", got)
 	}
@@ -185,7 +185,7 @@ func TestWrongClock(t *testing.T) {
 	if _, err := l.Retry(got[0].ID); err != nil {
 		t.Fatal(err)
 	}
-	if future := list(t, l, api.PostbackFilter{})[0]; !future.Retried {
+	if future := list(t, l, salesapi.PostbackFilter{})[0]; !future.Retried {
 		t.Errorf("%+v is not marked as retried", future)
 	}
 }

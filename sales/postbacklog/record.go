@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/redact"
 	"turnout/redirect"
 	"turnout/redirect/postback"
+	"turnout/sales/salesapi"
 )
 
 // A queuedPostback is a postback that has not been written yet.
@@ -53,7 +53,7 @@ func (l *Log) newRecord(r *queuedPostback) *record {
 		Parameter: a.Parameter, Reason: a.Detail, RetryOf: r.retryOf,
 	}
 	if a.Status != 200 {
-		v.Result = api.PostbackRefused
+		v.Result = salesapi.PostbackRefused
 	}
 	if p.Client.IsValid() {
 		v.Client = p.Client.String()
@@ -65,7 +65,7 @@ func (l *Log) newRecord(r *queuedPostback) *record {
 		v.Token, v.TokenHash = p.Token, hex.EncodeToString(p.TokenHash[:])
 	case secret != "" && strings.HasPrefix(p.Token, "al_"):
 		v.Token = id
-		if v.Result == api.PostbackRefused {
+		if v.Result == salesapi.PostbackRefused {
 			hash := sha256.Sum256([]byte(secret))
 			v.TokenHash = hex.EncodeToString(hash[:])
 		}
@@ -127,9 +127,9 @@ func timeOf(id string) time.Time {
 
 // toAPI converts rec to the form that the admin API returns. It redacts tokens, which earlier
 // releases stored if they were in an unexpected parameter.
-func (rec *record) toAPI(node string, retried bool) api.PostbackRecord {
+func (rec *record) toAPI(node string, retried bool) salesapi.PostbackRecord {
 	_, r, _ := rec.parse() // an invalid query still yields the fields that could be parsed
-	p := api.PostbackRecord{
+	p := salesapi.PostbackRecord{
 		ID: rec.ID, Node: node, Time: timeOf(rec.ID), Client: rec.Client, Token: rec.Token, Query: redact.String(rec.Query), Result: rec.Result, Answer: rec.Status,
 		Parameter: redact.String(rec.Parameter), Reason: redact.String(rec.Reason), ClickID: strings.ToLower(r.ClickID), TxID: r.TxID, Status: r.Status,
 		Payout: string(r.Payout), Currency: r.Currency, RetryOf: rec.RetryOf, Retried: retried,

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/retry"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/stores"
 )
@@ -100,7 +100,7 @@ func (b *booker) book(ctx context.Context, items []*item) error {
 		c := &batch[i]
 		switch err := c.Update.Check(); {
 		case err != nil: // One such event must not hold up the others.
-			c.Event.Outcome, c.Event.Reason = api.StoreEventInvalid, err.Error()
+			c.Event.Outcome, c.Event.Reason = salesapi.StoreEventInvalid, err.Error()
 		case c.Test:
 			c.describeTest()
 		default:
@@ -183,7 +183,7 @@ func (c *credited) whyUncredited() string {
 // have been credited to.
 func (c *credited) describeTest() {
 	e, u := &c.Event, &c.Update
-	e.Outcome, e.Reason = api.StoreEventTest, "test mode, so it is not counted"
+	e.Outcome, e.Reason = salesapi.StoreEventTest, "test mode, so it is not counted"
 	e.Status = u.Snapshot.Status.String()
 	e.Revenue = string(u.Snapshot.Revenue)
 	e.Currency = u.Snapshot.Currency
@@ -208,30 +208,30 @@ func (c *credited) describe(r *stores.Result) {
 	e.Revenue = string(r.Payout)
 	e.Currency = r.Currency
 	if c.Update.Part {
-		e.Outcome, e.Reason = api.StoreEventIgnored, "the order is a part of another order, which has the payment"
+		e.Outcome, e.Reason = salesapi.StoreEventIgnored, "the order is a part of another order, which has the payment"
 		if r.Outcome == stores.Booked {
-			e.Outcome, e.Reason = api.StoreEventBooked, "withdrawn, because "+e.Reason
+			e.Outcome, e.Reason = salesapi.StoreEventBooked, "withdrawn, because "+e.Reason
 		}
 		return
 	}
 	switch r.Outcome {
 	case stores.Booked:
-		e.Outcome, e.Reason = api.StoreEventBooked, c.whyBooked(r)
+		e.Outcome, e.Reason = salesapi.StoreEventBooked, c.whyBooked(r)
 	case stores.Unchanged:
-		e.Outcome, e.Reason = api.StoreEventDuplicate, "the order is already booked with this status and amount"
+		e.Outcome, e.Reason = salesapi.StoreEventDuplicate, "the order is already booked with this status and amount"
 	case stores.Overridden:
-		e.Outcome, e.Reason = api.StoreEventIgnored, "the order was corrected by hand, and that correction stays"
+		e.Outcome, e.Reason = salesapi.StoreEventIgnored, "the order was corrected by hand, and that correction stays"
 	case stores.TooOld:
-		e.Outcome, e.Reason = api.StoreEventIgnored, "the order is older than 400 days, or was placed more than a conversion window before the store was connected"
+		e.Outcome, e.Reason = salesapi.StoreEventIgnored, "the order is older than 400 days, or was placed more than a conversion window before the store was connected"
 	case stores.Uncredited:
-		e.Outcome, e.Reason = api.StoreEventUnattributed, c.whyUncredited()
+		e.Outcome, e.Reason = salesapi.StoreEventUnattributed, c.whyUncredited()
 	case stores.Incomplete:
-		e.Outcome, e.Reason = api.StoreEventRecorded, "kept until the event with the order's amount arrives"
+		e.Outcome, e.Reason = salesapi.StoreEventRecorded, "kept until the event with the order's amount arrives"
 		if c.Update.Snapshot.Stage == stores.Awaiting {
 			e.Reason = "kept until the payment succeeds or is captured"
 		}
 	default:
-		e.Outcome, e.Reason = api.StoreEventIgnored, "the store has been deleted"
+		e.Outcome, e.Reason = salesapi.StoreEventIgnored, "the store has been deleted"
 	}
 	if r.InReview {
 		e.Reason += "; held for review"

@@ -10,8 +10,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"turnout/admin/api"
 	"turnout/redirect"
+	"turnout/sales/salesapi"
 	"turnout/sales/storefront/storeformat"
 )
 
@@ -46,7 +46,7 @@ type health struct {
 }
 
 type storeHealth struct {
-	unverified []api.StoreEvent // oldest first
+	unverified []salesapi.StoreEvent // oldest first
 	// These fields describe the calls that have failed since the last good event.
 	firstFailure, lastFailure time.Time
 	reason                    string
@@ -69,7 +69,7 @@ func newHealth() *health {
 	}, []string{"store", "outcome"})}
 }
 
-func (h *health) count(e *api.StoreEvent) { h.events.WithLabelValues(e.Store, e.Outcome).Inc() }
+func (h *health) count(e *salesapi.StoreEvent) { h.events.WithLabelValues(e.Store, e.Outcome).Inc() }
 
 // of returns the state of a store. The caller must hold h.mu.
 func (h *health) of(store string) *storeHealth {
@@ -79,7 +79,7 @@ func (h *health) of(store string) *storeHealth {
 	return h.stores[store]
 }
 
-func (s *storeHealth) fail(e *api.StoreEvent, c cause) {
+func (s *storeHealth) fail(e *salesapi.StoreEvent, c cause) {
 	if e.Time.Sub(s.lastFailure) >= failureLifetime {
 		s.forgetFailures()
 	}
@@ -103,25 +103,25 @@ func (s *storeHealth) failing(now, updated, verified time.Time) bool {
 }
 
 // addUnverified records a call that is not in the inbox.
-func (h *health) addUnverified(e api.StoreEvent, c cause) {
+func (h *health) addUnverified(e salesapi.StoreEvent, c cause) {
 	h.count(&e)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.of(e.Store)
 	s.unverified = append(s.unverified[max(len(s.unverified)+1-maxUnverified, 0):], e)
-	if c != byScanner && e.Outcome == api.StoreEventRefused {
+	if c != byScanner && e.Outcome == salesapi.StoreEventRefused {
 		s.fail(&e, c)
 	}
 }
 
 // addVerified records an event that has been added to the inbox.
-func (h *health) addVerified(e *api.StoreEvent) {
-	if e.Outcome != api.StoreEventWaiting {
+func (h *health) addVerified(e *salesapi.StoreEvent) {
+	if e.Outcome != salesapi.StoreEventWaiting {
 		h.count(e)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s := h.of(e.Store); e.Outcome == api.StoreEventInvalid {
+	if s := h.of(e.Store); e.Outcome == salesapi.StoreEventInvalid {
 		s.fail(e, byStoreOrNode)
 	} else {
 		s.forgetFailures()
@@ -174,7 +174,7 @@ func (r *Receiver) problemsAt(now time.Time) (list []Problem) {
 
 // lastEventTime returns when this node last received a verified event from a store, or the zero time.
 func (r *Receiver) lastEventTime(store string) (last time.Time, err error) {
-	err = r.inbox.eachEvent(store, func(e *api.StoreEvent) bool {
+	err = r.inbox.eachEvent(store, func(e *salesapi.StoreEvent) bool {
 		last = e.Time
 		return false
 	})
@@ -198,10 +198,10 @@ func (*Receiver) Webhook(name, kind string) (path string, events []string, optio
 }
 
 // StoreActivity returns what this node has received from each store.
-func (r *Receiver) StoreActivity() (map[string]api.StoreActivity, error) {
-	activity := map[string]api.StoreActivity{}
+func (r *Receiver) StoreActivity() (map[string]salesapi.StoreActivity, error) {
+	activity := map[string]salesapi.StoreActivity{}
 	for name := range r.Orders.Stores() {
-		var a api.StoreActivity
+		var a salesapi.StoreActivity
 		_, a.Waiting = r.inbox.count(name)
 		if last, err := r.lastEventTime(name); err != nil {
 			return nil, err
@@ -220,14 +220,14 @@ func (r *Receiver) StoreActivity() (map[string]api.StoreActivity, error) {
 
 // StoreEvents returns the newest f.Limit events on this node that match f, and how many of the store's
 // events are waiting. The events are in no particular order.
-func (r *Receiver) StoreEvents(f api.StoreEventFilter) (events []api.StoreEvent, waiting int, err error) {
-	add := func(e *api.StoreEvent) {
+func (r *Receiver) StoreEvents(f salesapi.StoreEventFilter) (events []salesapi.StoreEvent, waiting int, err error) {
+	add := func(e *salesapi.StoreEvent) {
 		if f.Matches(e) {
 			e.Node = r.NodeID
 			events = append(events, *e)
 		}
 	}
-	err = r.inbox.eachEvent(f.Store, func(e *api.StoreEvent) bool {
+	err = r.inbox.eachEvent(f.Store, func(e *salesapi.StoreEvent) bool {
 		add(e)
 		return len(events) < f.Limit
 	})

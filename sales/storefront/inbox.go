@@ -11,10 +11,10 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"turnout/admin/api"
 	"turnout/internal/boltcheck"
 	"turnout/internal/localdb"
 	"turnout/raftstore/boltfile"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
 )
 
@@ -36,18 +36,18 @@ var errInboxFull = fmt.Errorf("%d events are waiting on this node, which is the 
 
 // An item is an event in the inbox. The fields other than Event are set only while it waits.
 type item struct {
-	Event    api.StoreEvent `json:"event"`
-	Update   stores.Update  `json:"update"`
-	Test     bool           `json:"test,omitempty"`
-	ClickIDs []string       `json:"click_ids,omitempty"`
-	Coupons  []string       `json:"coupons,omitempty"`
+	Event    salesapi.StoreEvent `json:"event"`
+	Update   stores.Update       `json:"update"`
+	Test     bool                `json:"test,omitempty"`
+	ClickIDs []string            `json:"click_ids,omitempty"`
+	Coupons  []string            `json:"coupons,omitempty"`
 
 	encoded    []byte // value in waitingBucket; set only by add
 	seq        uint64 // key in waitingBucket
 	renumbered bool   // whether a rebuild removed that key while the item was being booked
 }
 
-func (it *item) waiting() bool { return it.Event.Outcome == api.StoreEventWaiting }
+func (it *item) waiting() bool { return it.Event.Outcome == salesapi.StoreEventWaiting }
 
 // An inbox holds this node's waiting and recent events. Concurrent writes share one transaction, and
 // so one pair of syncs.
@@ -63,16 +63,16 @@ type inbox struct {
 	db       *localdb.DB // nil until the file exists
 	closed   bool
 	note     inboxNote
-	batch    *writeBatch                    // the writes that the next commit will include
-	waiting  map[string]int                 // number of waiting items by store
-	total    int                            // number of waiting items
-	outcomes map[uint64]chan api.StoreEvent // by sequence number of a waiting item
+	batch    *writeBatch                         // the writes that the next commit will include
+	waiting  map[string]int                      // number of waiting items by store
+	total    int                                 // number of waiting items
+	outcomes map[uint64]chan salesapi.StoreEvent // by sequence number of a waiting item
 }
 
 type writeBatch struct {
 	added, finished []*item
-	outcomes        []chan api.StoreEvent // one for each added item; nil unless the item waits
-	done            chan struct{}         // closed after err is set
+	outcomes        []chan salesapi.StoreEvent // one for each added item; nil unless the item waits
+	done            chan struct{}              // closed after err is set
 	err             error
 }
 
@@ -81,7 +81,7 @@ type writeBatch struct {
 func openInbox(path string, logger *slog.Logger) *inbox {
 	in := &inbox{
 		path: path, logger: logger, note: readNote(path),
-		added: make(chan struct{}, 1), waiting: map[string]int{}, outcomes: map[uint64]chan api.StoreEvent{},
+		added: make(chan struct{}, 1), waiting: map[string]int{}, outcomes: map[uint64]chan salesapi.StoreEvent{},
 	}
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) && in.note.Waiting == 0 {
 		return in
@@ -240,7 +240,7 @@ func decodeItem(key, value []byte) (*item, error) {
 }
 
 // add stores an item durably. If the item waits, the returned channel receives its final event.
-func (in *inbox) add(it *item) (outcome chan api.StoreEvent, err error) {
+func (in *inbox) add(it *item) (outcome chan salesapi.StoreEvent, err error) {
 	if it.waiting() {
 		if total, _ := in.count(""); total >= maxWaiting {
 			return nil, errInboxFull
@@ -249,7 +249,7 @@ func (in *inbox) add(it *item) (outcome chan api.StoreEvent, err error) {
 			return nil, err
 		}
 		in.cache.add(*it)
-		outcome = make(chan api.StoreEvent, 1)
+		outcome = make(chan salesapi.StoreEvent, 1)
 	}
 	return outcome, in.write(func(b *writeBatch) { b.added, b.outcomes = append(b.added, it), append(b.outcomes, outcome) })
 }
@@ -355,7 +355,7 @@ func appendValue(b *bbolt.Bucket, value []byte) (seq uint64, err error) {
 	return seq, b.Put(seqKey(seq), value)
 }
 
-func addRecent(tx *bbolt.Tx, e *api.StoreEvent) error {
+func addRecent(tx *bbolt.Tx, e *salesapi.StoreEvent) error {
 	b, err := tx.Bucket(recentBucket).CreateBucketIfNotExists([]byte(e.Store))
 	if err != nil {
 		return fmt.Errorf("%w: %w", boltcheck.ErrDamaged, err)
@@ -396,7 +396,7 @@ const maxListedWaiting = 10_000
 
 // eachEvent calls fn with the waiting and then the recent events of a store, each newest first, until
 // fn returns false.
-func (in *inbox) eachEvent(store string, fn func(*api.StoreEvent) bool) error {
+func (in *inbox) eachEvent(store string, fn func(*salesapi.StoreEvent) bool) error {
 	return in.view(func(tx *bbolt.Tx) error {
 		c, n := tx.Bucket(waitingBucket).Cursor(), 0
 		_, waiting := in.count(store)
@@ -412,7 +412,7 @@ func (in *inbox) eachEvent(store string, fn func(*api.StoreEvent) bool) error {
 		}
 		c = recent.Cursor()
 		for k, v := c.Last(); k != nil; k, v = c.Prev() {
-			var e api.StoreEvent
+			var e salesapi.StoreEvent
 			if err := decodeValue(v, &e); err != nil || !fn(&e) {
 				return err
 			}

@@ -16,10 +16,10 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"turnout/admin/api"
 	"turnout/internal/boltcheck"
 	"turnout/internal/durable"
 	"turnout/internal/localdb"
+	"turnout/sales/salesapi"
 )
 
 // checksumField starts the last field of a stored value, which is the CRC-32 of what precedes it. Older
@@ -141,7 +141,7 @@ func (in *inbox) rebuild(cause error) error {
 // salvage copies the intact events of old to tx.
 func (in *inbox) salvage(old localdb.Remains, tx *bbolt.Tx) error {
 	known := map[string]bool{}
-	isNew := func(e *api.StoreEvent) bool {
+	isNew := func(e *salesapi.StoreEvent) bool {
 		id := fmt.Sprint(e.Store, "/", e.EventID, "/", e.Time.UnixNano())
 		defer func() { known[id] = true }()
 		return !known[id]
@@ -149,7 +149,7 @@ func (in *inbox) salvage(old localdb.Remains, tx *bbolt.Tx) error {
 	// The recent events are only for display, so it doesn't matter if some are missing.
 	_ = old.Root.Bucket(recentBucket).Each(nil, func(b localdb.Bucket) error {
 		return b.Each(func(_, value []byte) error {
-			var e api.StoreEvent
+			var e salesapi.StoreEvent
 			if decodeValue(value, &e) != nil || !isNew(&e) {
 				return nil
 			}

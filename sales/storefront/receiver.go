@@ -20,8 +20,9 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/redirect"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/stores"
 	"turnout/sales/storefront/storeformat"
@@ -98,7 +99,7 @@ func (r *Receiver) StoreCall(c *redirect.StoreCall) redirect.StoreResponse {
 // StoreCallAt is like [Receiver.StoreCall], for a call that was received at the given time.
 func (r *Receiver) StoreCallAt(c *redirect.StoreCall, now time.Time) redirect.StoreResponse {
 	req := &storeformat.Request{Store: c.Store, Header: c.Header, Body: c.Body, Received: now.UTC().Truncate(time.Microsecond)}
-	store, refusal := r.Orders.Stores()[req.Store], &redirect.StoreResponse{Outcome: api.StoreEventRefused, Reason: c.Refusal}
+	store, refusal := r.Orders.Stores()[req.Store], &redirect.StoreResponse{Outcome: salesapi.StoreEventRefused, Reason: c.Refusal}
 	if c.Refusal == "" {
 		store, refusal = r.authorize(req)
 	}
@@ -119,7 +120,7 @@ func (r *Receiver) StoreCallAt(c *redirect.StoreCall, now time.Time) redirect.St
 		} else if refusal.Status == 503 || store.Value.Secret == "" {
 			cause = byStoreOrNode
 		}
-		r.health.addUnverified(api.StoreEvent{Time: req.Received, Store: store.Name, Outcome: refusal.Outcome, Reason: refusal.Reason}, cause)
+		r.health.addUnverified(salesapi.StoreEvent{Time: req.Received, Store: store.Name, Outcome: refusal.Outcome, Reason: refusal.Reason}, cause)
 	}
 	return *refusal
 }
@@ -142,7 +143,7 @@ func (r *Receiver) awaitCatchUp() {
 func (r *Receiver) authorize(req *storeformat.Request) (stores.Store, *redirect.StoreResponse) {
 	store, known := r.Orders.Stores()[req.Store]
 	refuse := func(status int, format string, args ...any) (stores.Store, *redirect.StoreResponse) {
-		return store, &redirect.StoreResponse{Status: status, Outcome: api.StoreEventRefused, Reason: fmt.Sprintf(format, args...)}
+		return store, &redirect.StoreResponse{Status: status, Outcome: salesapi.StoreEventRefused, Reason: fmt.Sprintf(format, args...)}
 	}
 	if !known {
 		return refuse(404, "there is no store %q", api.Clip(req.Store))
@@ -150,7 +151,7 @@ func (r *Receiver) authorize(req *storeformat.Request) (stores.Store, *redirect.
 	format, signer := storeformat.Of(store.Value.Kind), storeformat.SignedKind(req)
 	switch {
 	case store.Value.Kind == stores.WooCommerce && storeformat.IsPing(req.Body):
-		return store, &redirect.StoreResponse{Status: 200, Outcome: api.StoreEventIgnored, Reason: "WooCommerce has checked that the webhook's URL works"}
+		return store, &redirect.StoreResponse{Status: 200, Outcome: salesapi.StoreEventIgnored, Reason: "WooCommerce has checked that the webhook's URL works"}
 	case signer != "" && !format.Signed(req):
 		return refuse(401, "the event is from %s, but the store's kind is %s", signer, store.Value.Kind)
 	case store.Value.Secret == "":
@@ -228,7 +229,7 @@ func (r *Receiver) accept(req *storeformat.Request, format *storeformat.Format) 
 			r.Logger.Error("can't store an event of a store", "store", req.Store, "error", err)
 			err = errors.New("this node can't write to its disk; its log has the cause")
 		}
-		it.Event.Outcome, it.Event.Reason = api.StoreEventRefused, err.Error()
+		it.Event.Outcome, it.Event.Reason = salesapi.StoreEventRefused, err.Error()
 		r.health.addUnverified(it.Event, byStoreOrNode)
 		return redirect.StoreResponse{Status: 503, Verified: true, Outcome: it.Event.Outcome, Reason: it.Event.Reason}
 	}
@@ -247,17 +248,17 @@ func (r *Receiver) accept(req *storeformat.Request, format *storeformat.Format) 
 func (r *Receiver) parseItem(req *storeformat.Request, format *storeformat.Format) *item {
 	req.PartnersWithAddress = r.PartnersWithAddress
 	parsed, err := format.Parse(req)
-	it := &item{Event: api.StoreEvent{
+	it := &item{Event: salesapi.StoreEvent{
 		Time: req.Received, Store: req.Store, Type: parsed.Type, EventID: parsed.ID, Order: parsed.Order,
 	}}
 	switch e := &it.Event; {
 	case err != nil:
-		e.Outcome, e.Reason = api.StoreEventInvalid, err.Error()
+		e.Outcome, e.Reason = salesapi.StoreEventInvalid, err.Error()
 	case parsed.Ignored != "":
-		e.Outcome, e.Reason = api.StoreEventIgnored, parsed.Ignored
+		e.Outcome, e.Reason = salesapi.StoreEventIgnored, parsed.Ignored
 	default:
 		e.Number = parsed.Snapshot.Number
-		e.Outcome = api.StoreEventWaiting
+		e.Outcome = salesapi.StoreEventWaiting
 		e.Reason = "the event is stored on the node that received it, and will be booked automatically"
 		it.Update = parsed.Update
 		it.Test = parsed.Test

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/money"
 	"turnout/internal/record"
 	"turnout/raftstore/module"
 	"turnout/raftstore/module/moduletest"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/partners"
@@ -133,7 +133,7 @@ func (s *shop) parse(topic string, body []byte) *item {
 		return ""
 	}
 	it := s.booker.parseItem(&storeformat.Request{Store: "shop", Header: header, Body: body, Received: s.now}, storeformat.Of(s.kind))
-	if it.Event.Outcome == api.StoreEventInvalid {
+	if it.Event.Outcome == salesapi.StoreEventInvalid {
 		s.t.Fatalf("%s is invalid: %s\n%s", topic, it.Event.Reason, body)
 	}
 	s.checkRoundTrip(it)

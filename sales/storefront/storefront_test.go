@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/raftstore/link"
 	"turnout/redirect"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/partners"
 	"turnout/sales/state/stores"
@@ -140,7 +140,7 @@ func TestUnverifiedCallsWriteNothing(t *testing.T) {
 	for range 2 * maxUnverified {
 		call(r, "shop", "wrong", order(1))
 	}
-	if events, _, err := r.StoreEvents(api.StoreEventFilter{Store: "shop", Limit: 1000}); err != nil || len(events) != maxUnverified {
+	if events, _, err := r.StoreEvents(salesapi.StoreEventFilter{Store: "shop", Limit: 1000}); err != nil || len(events) != maxUnverified {
 		t.Errorf("%d events are listed (%v), want %d", len(events), err, maxUnverified)
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) > 0 {
@@ -157,7 +157,7 @@ func TestUnverifiedCallsWriteNothing(t *testing.T) {
 func TestCallsThatTheServerRefusedAreListed(t *testing.T) {
 	r, _ := open(t, filepath.Join(t.TempDir(), "inbox"))
 	r.StoreCall(&redirect.StoreCall{Store: "shop", Header: func(string) string { return "signature" }, Refusal: "too large"})
-	events, _, err := r.StoreEvents(api.StoreEventFilter{Store: "shop", Outcome: api.StoreEventRefused, Limit: 10})
+	events, _, err := r.StoreEvents(salesapi.StoreEventFilter{Store: "shop", Outcome: salesapi.StoreEventRefused, Limit: 10})
 	if err != nil || len(events) != 1 || events[0].Reason != "too large" || len(r.Problems()) != 1 {
 		t.Errorf("the events are %+v (%v), and the problems %v", events, err, r.Problems())
 	}
@@ -247,14 +247,14 @@ func TestEventsWaitForALeaderAcrossARestart(t *testing.T) {
 			t.Fatalf("order %d was booked %d times", id+1, n)
 		}
 	}
-	list, waiting, err := r.StoreEvents(api.StoreEventFilter{Store: "shop", Outcome: api.StoreEventBooked, Limit: events})
+	list, waiting, err := r.StoreEvents(salesapi.StoreEventFilter{Store: "shop", Outcome: salesapi.StoreEventBooked, Limit: events})
 	if err != nil || waiting != 0 || len(list) != maxRecent {
 		t.Errorf("%d events are listed and %d wait (%v), want %d and 0", len(list), waiting, err, maxRecent)
 	}
 	if err := r.inbox.dropRecent(nil); err != nil {
 		t.Fatal(err)
 	}
-	if list, _, err := r.StoreEvents(api.StoreEventFilter{Store: "shop", Limit: 1}); err != nil || len(list) > 0 {
+	if list, _, err := r.StoreEvents(salesapi.StoreEventFilter{Store: "shop", Limit: 1}); err != nil || len(list) > 0 {
 		t.Errorf("a deleted store has the events %v, %v", list, err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/money"
 	"turnout/internal/testwait"
 	"turnout/scripts/testsize"

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/testwait"
+	"turnout/sales/salesapi"
 	"turnout/scripts/clock"
 	"turnout/scripts/freeport"
 	"turnout/scripts/mockstore"
@@ -88,10 +88,10 @@ func testWrongClock(t *testing.T, role string, offset time.Duration) {
 	if got, _ := s.costReport(costs); !strings.HasSuffix(got, "total 7.00") {
 		t.Errorf("the old costs are %s, want 7.00", got)
 	}
-	var log api.PostbackList
+	var log salesapi.PostbackList
 	s.get("/v1/postbacks?limit=1000&node="+s.id(), &log)
 	for _, order := range []string{"before", "after"} {
-		if !slices.ContainsFunc(log.Postbacks, func(p api.PostbackRecord) bool { return p.TxID == order && time.Until(p.Time) < time.Minute }) {
+		if !slices.ContainsFunc(log.Postbacks, func(p salesapi.PostbackRecord) bool { return p.TxID == order && time.Until(p.Time) < time.Minute }) {
 			t.Errorf("the postback log lacks the order %q: %+v", order, log.Postbacks)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/scripts/freeport"
 )
 

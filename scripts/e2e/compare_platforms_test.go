@@ -19,7 +19,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 var numHostedLists = flag.Int("lists", 40, "the number of lists for each platform in TestComparePlatforms")

@@ -16,8 +16,9 @@ import (
 
 	"github.com/shopspring/decimal"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
+	"turnout/sales/salesapi"
 	"turnout/scripts/mockstore"
 )
 
@@ -99,7 +100,7 @@ func creditPick[T any](h *creditHistory, list []T) T { return list[h.rnd.IntN(le
 func (h *creditHistory) visit() {
 	slug := creditPick(h, creditSlugs)
 	var l struct{ Tags []string }
-	var list api.PartnerList
+	var list salesapi.PartnerList
 	h.get("/v1/links/"+slug, &l)
 	h.get("/v1/partners", &list)
 	c := creditClick{id: h.click(slug), restores: h.restores}
@@ -212,7 +213,7 @@ func (h *creditHistory) addSaleByHand(s *creditSale) {
 // pay marks a partner's current statement as paid, or reopens it.
 func (h *creditHistory) pay() {
 	path := "/v1/statements/" + creditPick(h, creditPartners)
-	var st api.Statement
+	var st salesapi.Statement
 	h.get(path, &st)
 	if st.Payment != nil {
 		if h.rnd.IntN(3) == 0 {
@@ -220,7 +221,7 @@ func (h *creditHistory) pay() {
 		}
 		return
 	}
-	if out, status := h.try("POST", path+"/pay", api.PayRequest[string]{Month: st.Month, Payable: st.Total.Payable}); status != 200 && status != 409 {
+	if out, status := h.try("POST", path+"/pay", salesapi.PayRequest[string]{Month: st.Month, Payable: st.Total.Payable}); status != 200 && status != 409 {
 		h.t.Fatalf("pay: status %d: %s", status, out)
 	}
 }

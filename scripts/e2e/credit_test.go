@@ -15,8 +15,9 @@ import (
 
 	"github.com/shopspring/decimal"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
+	"turnout/sales/salesapi"
 	"turnout/scripts/mockstore"
 )
 
@@ -91,14 +92,14 @@ func (p program) shares(partners ...string) (due, held map[share]decimal.Decimal
 	p.t.Helper()
 	due, held = map[share]decimal.Decimal{}, map[share]decimal.Decimal{}
 	for _, name := range partners {
-		var months api.StatementHistory
+		var months salesapi.StatementHistory
 		p.get("/v1/statements/"+name+"/months", &months)
 		for _, m := range months.Statements {
-			var st api.Statement
+			var st salesapi.Statement
 			p.get("/v1/statements/"+name+"?limit=1000&month="+m.Month, &st)
 			for _, l := range st.Lines {
 				key, sums := share{name, strings.TrimPrefix(l.TxID, "#")}, due
-				if l.Status == api.StatusHeld {
+				if l.Status == salesapi.StatusHeld {
 					sums = held
 				}
 				if sums[key] = sums[key].Add(decimal.RequireFromString(l.Commission)); sums[key].IsZero() {
@@ -172,7 +173,7 @@ func TestRestoreGivesNoClickToAnotherLink(t *testing.T) {
 	p.putTagged("mia", "mia")
 	p.book(id, "txid=1&payout=100")
 	p.book(p.click("leo"), "txid=2&payout=200")
-	var sale api.ConversionPage
+	var sale salesapi.ConversionPage
 	p.get("/v1/conversions?txid=1", &sale)
 	if len(sale.Conversions) != 1 || sale.Conversions[0].Slug != "" {
 		t.Errorf("the sale of a link that the restore has forgotten is %+v, want one without a link", sale.Conversions)

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/scripts/torture/audit"
 )

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/scripts/mockstore"
 	"turnout/scripts/mockstore/mockstripe"

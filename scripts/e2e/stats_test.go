@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 )
 

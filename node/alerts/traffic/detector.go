@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/excerpt"
 	"turnout/raftstore"
 	"turnout/raftstore/link"

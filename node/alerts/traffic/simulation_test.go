@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/stats"
 	"turnout/node/demo/shop"
 	"turnout/raftstore"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A link has a spike if it gets spikeFactor times its usual clicks, and at least minSpikeClicks, in

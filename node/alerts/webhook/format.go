@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/excerpt"
 )
 

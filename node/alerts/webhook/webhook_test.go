@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 func TestFormatIsRecognizedFromURL(t *testing.T) {

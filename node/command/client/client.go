@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A Client sends requests to the admin API of one node.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 )
 
 // A request to a frozen node times out, so "turnout status" can be used for monitoring.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/raftstore/link"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/node/usage"
 )
 

@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/raftstore/link"
 	"turnout/redirect"
 	"turnout/redirect/postback"
 	"turnout/sales/intake"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
@@ -87,8 +87,8 @@ const batchSize = 512
 type booking struct {
 	*Importer
 	ctx       context.Context
-	opts      api.ConversionTableOptions
-	out       *api.TableImportResult
+	opts      salesapi.ConversionTableOptions
+	out       *salesapi.TableImportResult
 	rules     link.Conversions
 	links     intake.LinkCache
 	hasLedger bool
@@ -101,7 +101,7 @@ type booking struct {
 
 // book records sales, and counts each of them once in out. It writes nothing until it has read all
 // rows.
-func (im *Importer) book(ctx context.Context, sales Sales, o api.ConversionTableOptions, out *api.TableImportResult) error {
+func (im *Importer) book(ctx context.Context, sales Sales, o salesapi.ConversionTableOptions, out *salesapi.TableImportResult) error {
 	b := &booking{Importer: im, ctx: ctx, opts: o, out: out, links: intake.LinkCache{}}
 	rows, err := b.collect(sales)
 	if err != nil {
@@ -271,10 +271,10 @@ func (b *booking) reject(rows []*saleRow, err error) {
 }
 
 // count counts the rows with the given outcome, and their repetitions as duplicates.
-func (b *booking) count(rows []*saleRow, outcome api.RowResult) {
+func (b *booking) count(rows []*saleRow, outcome salesapi.RowResult) {
 	b.out.Count(outcome, len(rows))
 	for _, r := range rows {
-		b.out.Count(api.RowDuplicate, int(r.repeats))
+		b.out.Count(salesapi.RowDuplicate, int(r.repeats))
 	}
 }
 
@@ -311,7 +311,7 @@ func (b *booking) bookOrder(o *order, template *conversions.Conversion) {
 		o.err = fmt.Errorf("line %d of the same order was rejected", o.rows[i].line)
 	}
 	if o.err == nil && o.exists() && b.opts.OnlyNew {
-		b.count(o.rows, api.RowDuplicate)
+		b.count(o.rows, salesapi.RowDuplicate)
 		return
 	}
 	var next conversions.State
@@ -338,16 +338,16 @@ func (b *booking) bookOrder(o *order, template *conversions.Conversion) {
 	}
 	switch {
 	case !o.exists():
-		o.outcome = api.RowBooked
+		o.outcome = salesapi.RowBooked
 	case !o.known.Equal(&next.Version):
-		o.outcome = api.RowChanged
+		o.outcome = salesapi.RowChanged
 		if o.mayLackItems() {
 			b.out.Note(int(o.rows[0].line), "the items of an order replaced a higher payout; if the file lacks some of its items, undo this import and export whole orders")
 		}
 	default:
-		o.outcome = api.RowDuplicate
+		o.outcome = salesapi.RowDuplicate
 	}
-	if b.opts.DryRun || o.outcome == api.RowDuplicate && len(u.Aliases) == 0 {
+	if b.opts.DryRun || o.outcome == salesapi.RowDuplicate && len(u.Aliases) == 0 {
 		b.count(o.rows, o.outcome)
 		return
 	}
@@ -377,7 +377,7 @@ func (b *booking) flush() (err error) {
 				b.out.Change = strconv.FormatUint(b.change, 10)
 			}
 		case conversions.Duplicate:
-			b.count(o.rows, api.RowDuplicate)
+			b.count(o.rows, salesapi.RowDuplicate)
 		case conversions.Expired:
 			b.reject(o.rows, intake.ExpiredError(b.rules.Window()))
 		default:

@@ -13,7 +13,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
@@ -21,6 +20,7 @@ import (
 	"turnout/raftstore/state/history"
 	"turnout/redirect"
 	"turnout/sales/intake"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	_ "turnout/sales/state/partners" // The ledger needs this module.
 )
@@ -125,7 +125,7 @@ func (b *bookingTest) postback(text string) {
 }
 
 // file imports rows that are separated by semicolons.
-func (b *bookingTest) file(rows string, o api.ConversionTableOptions) (out api.TableImportResult) {
+func (b *bookingTest) file(rows string, o salesapi.ConversionTableOptions) (out salesapi.TableImportResult) {
 	b.t.Helper()
 	if err := NewImporter(b, b, b).book(b.ctx, func(yield func(Sale, error) bool) {
 		for i, text := range strings.Split(rows, ";") {
@@ -180,7 +180,7 @@ func (b *bookingTest) run(scenarios map[string]scenario) {
 	for name, test := range scenarios {
 		b.clicks++
 		changes := make([]string, len(test.steps))
-		var last api.TableImportResult
+		var last salesapi.TableImportResult
 		for i, step := range test.steps {
 			verb, arg, _ := strings.Cut(step, " ")
 			switch verb {
@@ -195,8 +195,8 @@ func (b *bookingTest) run(scenarios map[string]scenario) {
 				page, _ := b.Changes(raftstore.ChangeQuery{Limit: 1})
 				changes[i] = strconv.FormatUint(page.Changes[0].ID, 10)
 			default:
-				predicted := b.file(step, api.ConversionTableOptions{DryRun: true})
-				last = b.file(step, api.ConversionTableOptions{})
+				predicted := b.file(step, salesapi.ConversionTableOptions{DryRun: true})
+				last = b.file(step, salesapi.ConversionTableOptions{})
 				changes[i], predicted.Change = last.Change, last.Change
 				if diff := cmp.Diff(predicted, last); diff != "" {
 					b.t.Errorf("%s: step %d (-dry run +import):\n%s", name, i, diff)
@@ -204,7 +204,7 @@ func (b *bookingTest) run(scenarios map[string]scenario) {
 				if n := last.Booked + last.Changed + last.Duplicates + last.Rejected; n != strings.Count(step, ";")+1 {
 					b.t.Errorf("%s: step %d: %d rows were counted: %+v", name, i, n, last)
 				}
-				if again := b.file(step, api.ConversionTableOptions{}); again.Booked+again.Changed > 0 || again.Rejected != last.Rejected {
+				if again := b.file(step, salesapi.ConversionTableOptions{}); again.Booked+again.Changed > 0 || again.Rejected != last.Rejected {
 					b.t.Errorf("%s: step %d: importing the file again gave %+v", name, i, again)
 				}
 			}
@@ -297,8 +297,8 @@ func TestItemsThatLowerAPayoutAreNoted(t *testing.T) {
 	b := openBookingTest(t, true)
 	for later, want := range map[string]bool{"A #2 sale 4": true, "A #1 sale 12; A #2 sale 4": false, "A sale 4": false} {
 		b.clicks++
-		b.file("A #1 lead 12; A #2 lead 4", api.ConversionTableOptions{})
-		notices := b.file(later, api.ConversionTableOptions{}).Notices
+		b.file("A #1 lead 12; A #2 lead 4", salesapi.ConversionTableOptions{})
+		notices := b.file(later, salesapi.ConversionTableOptions{}).Notices
 		if got := strings.Contains(fmt.Sprint(notices), "replaced a higher payout"); got != want {
 			t.Errorf("%q: the notices are %v, want one about missing items: %t", later, notices, want)
 		}
@@ -309,7 +309,7 @@ func TestRowsThatMayBeOneSaleAreNoted(t *testing.T) {
 	b := openBookingTest(t, true)
 	for rows, want := range map[string]bool{"A @monday 2; A @tuesday 2": true, "A #1 2; A #2 2": false, "A 2; A 3": false} {
 		b.clicks++
-		notices := b.file(rows, api.ConversionTableOptions{}).Notices
+		notices := b.file(rows, salesapi.ConversionTableOptions{}).Notices
 		if got := strings.Contains(fmt.Sprint(notices), "differ only in skipped columns"); got != want {
 			t.Errorf("%q: the notices are %v, want one about repeated rows: %t", rows, notices, want)
 		}
@@ -348,7 +348,7 @@ func TestOrdersOfOneClickShareWrites(t *testing.T) {
 	for i := range batchSize + 100 {
 		rows = append(rows, fmt.Sprintf("A%d- 1", i))
 	}
-	out := b.file(strings.Join(rows, ";"), api.ConversionTableOptions{})
+	out := b.file(strings.Join(rows, ";"), salesapi.ConversionTableOptions{})
 	if out.Booked != len(rows) || b.writes != 2 {
 		t.Errorf("%d rows were booked in %d writes, want %d in 2", out.Booked, b.writes, len(rows))
 	}
@@ -365,7 +365,7 @@ func TestUnreadableFileChangesNothing(t *testing.T) {
 			yield(b.parse(fmt.Sprintf("A%d- 1", i)), nil)
 		}
 		yield(Sale{}, truncated)
-	}, api.ConversionTableOptions{}, new(api.TableImportResult))
+	}, salesapi.ConversionTableOptions{}, new(salesapi.TableImportResult))
 	if !errors.Is(err, truncated) || b.state() != "" {
 		t.Errorf("got the error %v and the conversions %.100q, want an error and none", err, b.state())
 	}

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/internal/advice"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
 
@@ -17,7 +17,7 @@ type order struct {
 	known   *conversions.State // the stored conversion, or nil
 	rows    []*saleRow
 	err     error // the reason why the rows are rejected
-	outcome api.RowResult
+	outcome salesapi.RowResult
 }
 
 // exists reports whether the order's conversion is already booked.

@@ -9,19 +9,19 @@ import (
 	"strings"
 	"unicode"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"
 	"turnout/redirect/postback"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 )
 
 // Import reads the file src and books its rows, counting them in out. Importing the same file again
 // has no effect. If the file is refused, nothing is booked. After other errors, some of the rows
 // may have been booked.
-func (im *Importer) Import(ctx context.Context, src sheet.Source, o api.ConversionTableOptions, out *api.TableImportResult) error {
+func (im *Importer) Import(ctx context.Context, src sheet.Source, o salesapi.ConversionTableOptions, out *salesapi.TableImportResult) error {
 	settings := im.store.Settings()
 	f, err := Open(src, o.TableMapping, settings.ConversionSettings().DefaultCurrency, out)
 	if err != nil {
@@ -57,7 +57,7 @@ type File struct {
 // Open reads and checks the file src. It describes the file in out, and counts the rows that
 // [File.Sales] omits. If the file could be misread, the error is a [*textfile.FormatError]. The caller
 // must close the File.
-func Open(src sheet.Source, m api.TableMapping, defaultCurrency string, out *api.TableImportResult) (*File, error) {
+func Open(src sheet.Source, m salesapi.TableMapping, defaultCurrency string, out *salesapi.TableImportResult) (*File, error) {
 	t, err := moneytable.Open(src, &spec, m, defaultCurrency)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func Open(src sheet.Source, m api.TableMapping, defaultCurrency string, out *api
 func (f *File) Close() error { return f.table.Close() }
 
 // describe adds the mapping and the totals of f to out.
-func (f *File) describe(out *api.TableImportResult) error {
+func (f *File) describe(out *salesapi.TableImportResult) error {
 	var totals moneytable.Totals
 	for r, err := range f.table.Rows() {
 		if err != nil {
@@ -87,14 +87,14 @@ func (f *File) describe(out *api.TableImportResult) error {
 			continue
 		}
 		s := f.parseRow(r)
-		if s.Status == api.StatusIgnore {
+		if s.Status == salesapi.StatusIgnore {
 			out.Ignored++
 		}
 		switch {
 		case s.Err != nil:
 		case s.HasPayout:
 			totals.Add(s.Currency, s.Status, s.Payout)
-		case f.table.Field(postback.Payout) != nil && s.Status != api.StatusIgnore && s.Status != postback.Rejected:
+		case f.table.Field(postback.Payout) != nil && s.Status != salesapi.StatusIgnore && s.Status != postback.Rejected:
 			out.Advise(r.Line, advice.Newf("some rows have no payout, so they add nothing to a new conversion and leave a known payout as it is").
 				WithSummary("some rows have no revenue, so they add nothing to a new sale and leave a known sale's revenue as it is"))
 		}
@@ -111,7 +111,7 @@ func (f *File) Sales() Sales {
 			if err != nil {
 				yield(Sale{}, err)
 			} else if !r.Skipped {
-				if s := f.parseRow(r); s.Status != api.StatusIgnore && !yield(s, nil) {
+				if s := f.parseRow(r); s.Status != salesapi.StatusIgnore && !yield(s, nil) {
 					return
 				}
 			}
@@ -119,7 +119,7 @@ func (f *File) Sales() Sales {
 	}
 }
 
-// parseRow converts r. The status of the result can also be [api.StatusIgnore].
+// parseRow converts r. The status of the result can also be [salesapi.StatusIgnore].
 func (f *File) parseRow(r *moneytable.Row) Sale {
 	s := Sale{Line: r.Line, Hash: r.Hash, Payout: r.Amount, HasPayout: r.HasAmount, Currency: r.Currency, Err: r.Err}
 	// Strings are cloned because the caller keeps them, and they would keep the whole row in memory.

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"unicode"
 
-	"turnout/admin/api"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"
 	"turnout/redirect/postback"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 )
 
 // Statuses reads the statuses in a network's table.
@@ -73,7 +73,7 @@ func (st *Statuses) Layout(l moneytable.Layout) moneytable.Layout {
 	return l
 }
 
-// Of returns the status of r, which can also be [api.StatusIgnore], or "" if it has none.
+// Of returns the status of r, which can also be [salesapi.StatusIgnore], or "" if it has none.
 func (st *Statuses) Of(r *moneytable.Row) (string, error) {
 	status, err := st.parseStatus(r.Cells)
 	if err != nil {
@@ -188,7 +188,7 @@ func statusKey(word string) string { return strings.ToLower(textfile.Trim(word))
 func (st *Statuses) applyRejections(status string, r *moneytable.Row) (string, error) {
 	for _, c := range st.rejections {
 		cell := &r.Cells[c.Index]
-		if status == postback.Rejected || status == api.StatusIgnore || r.HasAmount && !r.Amount.IsPositive() ||
+		if status == postback.Rejected || status == salesapi.StatusIgnore || r.HasAmount && !r.Amount.IsPositive() ||
 			cell.IsEmpty() || !c.HasDates() && !slices.Contains(c.marks, cell.Text) {
 			continue
 		}

@@ -9,12 +9,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/clicklog/click"
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/internal/sheet/sheettest"
 	"turnout/internal/textfile"
+	"turnout/sales/salesapi"
 )
 
 // someClick is a well-formed click ID. The files of the tests write it as CLICK.
@@ -25,7 +26,7 @@ var someClick = func() string {
 }()
 
 // readSales describes the rows of file, or the reason why it is refused.
-func readSales(file string, m api.TableMapping, out *api.TableImportResult) string {
+func readSales(file string, m salesapi.TableMapping, out *salesapi.TableImportResult) string {
 	f, err := Open(sheettest.Source(strings.ReplaceAll(file, "CLICK", someClick)), m, "USD", out)
 	if err != nil {
 		return "refused: " + err.Error()
@@ -49,8 +50,8 @@ func readSales(file string, m api.TableMapping, out *api.TableImportResult) stri
 	return strings.Join(rows, " | ")
 }
 
-func columns(pairs ...string) api.TableMapping {
-	m := api.TableMapping{Columns: map[string]string{}}
+func columns(pairs ...string) salesapi.TableMapping {
+	m := salesapi.TableMapping{Columns: map[string]string{}}
 	for i := 0; i < len(pairs); i += 2 {
 		m.Columns[pairs[i]] = pairs[i+1]
 	}
@@ -58,7 +59,7 @@ func columns(pairs ...string) api.TableMapping {
 }
 
 func TestReadSales(t *testing.T) {
-	var inferred api.TableMapping
+	var inferred salesapi.TableMapping
 	payout := func(c sheettest.Cell, uncalculated bool) string {
 		rows := [][]sheettest.Cell{sheettest.Texts("Order", "Payout"), {{Number: "42", Format: "00000"}, c}}
 		return sheettest.Workbook{Rows: rows, Uncalculated: uncalculated}.String()
@@ -66,7 +67,7 @@ func TestReadSales(t *testing.T) {
 	const noValue = `line 2: payout: the cell "B2" has a formula without a stored value…`
 	for _, tt := range []struct {
 		name, file string
-		mapping    api.TableMapping
+		mapping    salesapi.TableMapping
 		want       string // a prefix if it ends in "…"
 	}{
 		{"plain", "Click ID,Order Number,Commission,Date\nCLICK,K7,3.00,2026-12-01\n", inferred, "CLICK K7 3.00"},
@@ -75,7 +76,7 @@ func TestReadSales(t *testing.T) {
 		{"Impact", "Action Id,Order Id,SubId1,Payout,State\n1.2.3,K7,CLICK,6.00,REVERSED\n1.2.4,K8,CLICK,0,N/A\n", inferred, "CLICK K7+1.2.3 rejected 6.00 | CLICK K8+1.2.4 0"},
 		{"German", "Bestellnummer;SubID;Provision in €;Status\nK7;CLICK;1.100,50;bestätigt\nK8;CLICK;3.200;storniert\n", inferred, "CLICK K7 sale 1100.50 EUR | CLICK K8 rejected 3200 EUR"},
 		{"a sign in the header", "Order,Commission (£)\nK7,3.00\n", inferred, "K7 3.00 GBP"},
-		{"the currency is given", "Order,Commission\nK7,3.00\n", api.TableMapping{Currency: "SEK"}, "K7 3.00 SEK"},
+		{"the currency is given", "Order,Commission\nK7,3.00\n", salesapi.TableMapping{Currency: "SEK"}, "K7 3.00 SEK"},
 		{"only a status", "Order,Status\nK7,approved\n", inferred, "K7 sale"},
 		{"a correction", "Order,Commission\nK7,9.00\nK7,-2.50\n", inferred, "K7 9.00 | K7 -2.50"},
 		{"grouped items", "Order,SubID,Status,SKU,Commission\nK7,CLICK,pending,cup,2.00\n,,,pot,2.00\n,,,,4.00\n", inferred, "CLICK K7 cup lead 2.00 | CLICK K7 pot lead 2.00"},
@@ -118,14 +119,14 @@ func TestReadSales(t *testing.T) {
 		{"known statuses, unknown header", "Order,Payout,Ergebnis\nK7,5.00,storniert\n", inferred,
 			`refused: line 1: the column "Ergebnis" would be skipped, but its values look like statuses, such as "storniert"; to use it, set column=status=Ergebnis, or else skip_column=Ergebnis`},
 		{"unknown statuses, unknown header", "Order,Payout,Staða\nK7,5.00,samþykkt\nK8,2.00,hafnað\n", inferred, `refused: line 1: the column "Staða" would be skipped, but its values look like statuses…`},
-		{"that column is skipped", "Order,Payout,Staða\nK7,5.00,samþykkt\nK8,2.00,hafnað\n", api.TableMapping{SkipColumns: []string{"staða"}}, "K7 5.00 | K8 2.00"},
+		{"that column is skipped", "Order,Payout,Staða\nK7,5.00,samþykkt\nK8,2.00,hafnað\n", salesapi.TableMapping{SkipColumns: []string{"staða"}}, "K7 5.00 | K8 2.00"},
 		{"its words are mapped", "Order,Payout,Staða\nK7,5.00,Samþykkt\nK8,2.00,hafnað\nK9,1.00,prófun\n",
-			api.TableMapping{Columns: map[string]string{"status": "Staða"}, Statuses: map[string]string{"samþykkt": "sale", "prófun": "ignore"}},
+			salesapi.TableMapping{Columns: map[string]string{"status": "Staða"}, Statuses: map[string]string{"samþykkt": "sale", "prófun": "ignore"}},
 			`K7 sale 5.00 | line 3: status: "hafnað" is not a known status; set its meaning with sale_status=hafnað, lead_status=hafnað, rejected_status=hafnað or ignore_status=hafnað`},
-		{"status codes", "Order,Payout,Status\nK7,5,1\nK8,2,-1\n", api.TableMapping{Statuses: map[string]string{"1": "sale", "-1": "rejected"}}, "K7 sale 5 | K8 rejected 2"},
+		{"status codes", "Order,Payout,Status\nK7,5,1\nK8,2,-1\n", salesapi.TableMapping{Statuses: map[string]string{"1": "sale", "-1": "rejected"}}, "K7 sale 5 | K8 rejected 2"},
 		{"a flag for refunds", "Order,Payout,Status,Refunded\nK7,5.00,approved,no\nK8,2.00,approved,yes\n", inferred,
 			`K7 sale 5.00 | line 3: the row would count as revenue, but the column "Refunded" has "yes"; if the sale was taken back, set rejected_status=yes, or else skip_column=Refunded`},
-		{"its meaning is given", "Order,Payout,Refunded\nK7,5.00,no\nK8,2.00,yes\n", api.TableMapping{Statuses: map[string]string{"yes": "rejected"}}, "K7 5.00 | K8 rejected 2.00"},
+		{"its meaning is given", "Order,Payout,Refunded\nK7,5.00,no\nK8,2.00,yes\n", salesapi.TableMapping{Statuses: map[string]string{"yes": "rejected"}}, "K7 5.00 | K8 rejected 2.00"},
 		{"a second status that agrees", "Order,Payout,Status,Delivery\nK7,5.00,approved,done\nK8,2.00,declined,cancelled\n", inferred, "K7 sale 5.00 | K8 rejected 2.00"},
 		{"a return with a negative amount", "Order,Type,Payout\nK7,Sale,5.00\nK7,Return,-5.00\n", inferred, "K7 5.00 | K7 -5.00"},
 		{"a status as a heading", "Order,Payout\nK7,5.00\nDeclined\nK8,2.00\n", inferred, `refused: line 3: the heading "Declined" seems to apply…`},
@@ -146,7 +147,7 @@ func TestReadSales(t *testing.T) {
 		{"a merchant's ID", "Order,MID,Payout\nK7,123,5.00\n", inferred, "K7 5.00"},
 		{"the currency of the order", "Order,Currency,Commission,Commission currency\nK7,GBP,5.00,EUR\n", inferred, "K7 5.00 EUR"},
 		{"a currency in a footnote", "Order,Payout\nK7,5.00\nAll amounts in EUR\n", inferred, `refused: line 1: the column "Payout" has no currency, but the file has the note "All amounts in EUR"…`},
-		{"that currency is given", "Order,Payout\nK7,5.00\nAll amounts in EUR\n", api.TableMapping{Currency: "EUR"}, "K7 5.00 EUR"},
+		{"that currency is given", "Order,Payout\nK7,5.00\nAll amounts in EUR\n", salesapi.TableMapping{Currency: "EUR"}, "K7 5.00 EUR"},
 		{"a currency by name", "Order,Payout,Paid in\nK7,5.00,Euro\n", inferred, `refused: line 1: the column "Paid in" would be skipped, but its values look like currencies…`},
 		{"a Japanese correction", "注文番号,成果報酬額\nK7,▲400円\n", inferred, "K7 -400 JPY"},
 
@@ -157,7 +158,7 @@ func TestReadSales(t *testing.T) {
 		{"a formula with a placeholder", payout(sheettest.Cell{Formula: "C2*0.1", Number: "0"}, true), inferred, noValue},
 		{"a percentage", payout(sheettest.Cell{Number: "0.08", Format: "0%"}, false), inferred, `line 2: payout: "0.08" is a percentage, not an amount`},
 	} {
-		got := readSales(tt.file, tt.mapping, &api.TableImportResult{})
+		got := readSales(tt.file, tt.mapping, &salesapi.TableImportResult{})
 		if prefix, ok := strings.CutSuffix(tt.want, "…"); got != tt.want && (!ok || !strings.HasPrefix(got, prefix)) {
 			t.Errorf("%s:\n got %s\nwant %s", tt.name, got, tt.want)
 		}
@@ -166,7 +167,7 @@ func TestReadSales(t *testing.T) {
 
 func TestRefusalHasAllDoubts(t *testing.T) {
 	const file = "Order,Commission,Bonus,Ergebnis,Mynt\nK7,\"1,200\",1,offen,EUR\nK8,\"2,400\",2,hafnað,EUR\n"
-	_, err := Open(sheettest.Source(file), api.TableMapping{}, "USD", &api.TableImportResult{})
+	_, err := Open(sheettest.Source(file), salesapi.TableMapping{}, "USD", &salesapi.TableImportResult{})
 	refusal, ok := errors.AsType[*textfile.FormatError](err)
 	if !ok {
 		t.Fatalf("got the error %v, want a refusal", err)
@@ -186,16 +187,16 @@ func TestRefusalHasAllDoubts(t *testing.T) {
 
 func TestResultDescribesTheFile(t *testing.T) {
 	const file = "Order,Advertiser,State,Commission,Currency\nK1,Acme,approved,5.00,EUR\nK2,Acme,approved,1.50,EUR\nK3,Acme,pending,2,GBP\nK4,Acme,trial,1,GBP\nTotal,,,6.50,EUR\n"
-	var got api.TableImportResult
-	readSales(file, api.TableMapping{Statuses: map[string]string{"trial": api.StatusIgnore}}, &got)
-	want := api.TableImportResult{
+	var got salesapi.TableImportResult
+	readSales(file, salesapi.TableMapping{Statuses: map[string]string{"trial": salesapi.StatusIgnore}}, &got)
+	want := salesapi.TableImportResult{
 		Ignored: 2,
 		Notices: []api.Notice{{Notice: "total rows were skipped", Times: 1}},
 		TableColumns: api.TableColumns{
 			Columns:        []api.TableColumn{{Name: "Order", Field: "txid"}, {Name: "State", Field: "status"}, {Name: "Commission", Field: "payout"}, {Name: "Currency", Field: "currency"}},
 			SkippedColumns: []string{"Advertiser"},
 		},
-		Totals: []api.TableTotal{
+		Totals: []salesapi.TableTotal{
 			{Currency: "EUR", Status: "sale", Amount: "6.50", Rows: 2},
 			{Currency: "GBP", Status: "ignore", Amount: "1", Rows: 1},
 			{Currency: "GBP", Status: "lead", Amount: "2", Rows: 1},

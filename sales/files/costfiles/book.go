@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/advice"
 	"turnout/internal/calendar"
 	"turnout/internal/money"
@@ -17,6 +16,7 @@ import (
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/attribution"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -62,8 +62,8 @@ type costSum struct {
 type booking struct {
 	*Importer
 	target          Costs // the store of costs or that of earnings
-	opts            api.CostTableOptions
-	out             *api.CostImportResult
+	opts            salesapi.CostTableOptions
+	out             *salesapi.CostImportResult
 	defaultCurrency string
 	oldest          time.Time // earlier days are too old for reports
 
@@ -75,7 +75,7 @@ type booking struct {
 // book adds up the rows for the same day and clicks, and stores the sums in place of the earlier
 // costs for the same days and source. It counts each row once in out, and writes nothing until it
 // has read all rows.
-func (im *Importer) book(ctx context.Context, rows Rows, l layout, o api.CostTableOptions, out *api.CostImportResult) error {
+func (im *Importer) book(ctx context.Context, rows Rows, l layout, o salesapi.CostTableOptions, out *salesapi.CostImportResult) error {
 	settings := im.store.Settings()
 	b := &booking{
 		Importer: im, target: im.costs, opts: o, out: out, byClicks: map[string]*costSum{},
@@ -249,9 +249,9 @@ func (b *booking) planRemoval(stored []costs.Cost) (writes []costs.Cost, err err
 	}
 	for _, s := range b.sums {
 		if found[s] != nil {
-			b.out.Count(api.RowChanged, s.rows)
+			b.out.Count(salesapi.RowChanged, s.rows)
 		} else {
-			b.out.Count(api.RowIgnored, s.rows)
+			b.out.Count(salesapi.RowIgnored, s.rows)
 		}
 	}
 	return writes, nil
@@ -295,14 +295,14 @@ func (b *booking) planReplacement(stored []costs.Cost, source *costs.Source) ([]
 	for _, s := range b.sums {
 		s.Source = *source
 		before := previous[s]
-		result := api.RowChanged
+		result := salesapi.RowChanged
 		switch {
 		case before == nil && s.Amount.IsZero():
-			result = api.RowIgnored
+			result = salesapi.RowIgnored
 		case before == nil:
-			result, additions = api.RowBooked, append(additions, s.Cost)
+			result, additions = salesapi.RowBooked, append(additions, s.Cost)
 		case before.SameCharge(&s.Cost) && (!source.Named || before.Source.Name == source.Name):
-			result = api.RowDuplicate
+			result = salesapi.RowDuplicate
 		case s.Amount.IsZero():
 			removals = append(removals, before.Removal())
 		case before.Source.Name != source.Name || before.Erased != 0: // The new cost has another key.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -60,7 +60,7 @@ type testFile struct {
 	legacy         bool // store the costs as an earlier release did
 }
 
-func (s *fakeStore) bookFile(f testFile, o api.CostTableOptions) (out api.CostImportResult, err error) {
+func (s *fakeStore) bookFile(f testFile, o salesapi.CostTableOptions) (out salesapi.CostImportResult, err error) {
 	o.Source = f.source
 	if o.Zone == nil {
 		o.Zone = time.UTC
@@ -170,12 +170,12 @@ func TestImportReplacesCostsOfSameDaysAndSource(t *testing.T) {
 			s := &fakeStore{booked: map[string]costs.Cost{}}
 			last := test.files[len(test.files)-1]
 			for _, f := range test.files[:len(test.files)-1] {
-				if _, err := s.bookFile(f, api.CostTableOptions{}); err != nil {
+				if _, err := s.bookFile(f, salesapi.CostTableOptions{}); err != nil {
 					t.Fatal(err)
 				}
 			}
-			predicted, _ := s.bookFile(last, api.CostTableOptions{DryRun: true})
-			out, err := s.bookFile(last, api.CostTableOptions{})
+			predicted, _ := s.bookFile(last, salesapi.CostTableOptions{DryRun: true})
+			out, err := s.bookFile(last, salesapi.CostTableOptions{})
 			if diff := cmp.Diff(predicted, out); diff != "" {
 				t.Errorf("result (-dry run +import):\n%s", diff)
 			}
@@ -188,7 +188,7 @@ func TestImportReplacesCostsOfSameDaysAndSource(t *testing.T) {
 			if got := s.total(); got != test.total+" EUR" {
 				t.Errorf("total %s, want %s EUR", got, test.total)
 			}
-			if again, _ := s.bookFile(last, api.CostTableOptions{}); again.Booked+again.Changed+again.Removed > 0 {
+			if again, _ := s.bookFile(last, salesapi.CostTableOptions{}); again.Booked+again.Changed+again.Removed > 0 {
 				t.Errorf("importing the file again changed something: %+v", again)
 			}
 		})
@@ -236,11 +236,11 @@ func TestAccountsWithTheSameFilter(t *testing.T) {
 				if i < len(test.before) {
 					f.legacy = f.source == ""
 					earlier := &fakeStore{booked: map[string]costs.Cost{}}
-					if _, err := earlier.bookFile(f, api.CostTableOptions{}); err != nil {
+					if _, err := earlier.bookFile(f, salesapi.CostTableOptions{}); err != nil {
 						t.Fatal(err)
 					}
 					maps.Copy(s.booked, earlier.booked)
-				} else if _, err := s.bookFile(f, api.CostTableOptions{}); err != nil {
+				} else if _, err := s.bookFile(f, salesapi.CostTableOptions{}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -255,14 +255,14 @@ func TestRemoveDeletesOnlyTheCostsInTheFile(t *testing.T) {
 	s := &fakeStore{booked: map[string]costs.Cost{}}
 	f := testFile{header: "Day,Campaign,Cost", mapping: "utm_campaign=Campaign", rows: []string{"1 a 10", "1 b 5"}}
 	for _, source := range []string{"one", "two"} {
-		if _, err := s.bookFile(f.named(source), api.CostTableOptions{}); err != nil {
+		if _, err := s.bookFile(f.named(source), salesapi.CostTableOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := s.bookFile(f, api.CostTableOptions{Remove: true}); err == nil || !strings.Contains(err.Error(), "source=NAME") {
+	if _, err := s.bookFile(f, salesapi.CostTableOptions{Remove: true}); err == nil || !strings.Contains(err.Error(), "source=NAME") {
 		t.Errorf("removing a cost that two sources have: %v", err)
 	}
-	if _, err := s.bookFile(f.with("1 a 10").named("two"), api.CostTableOptions{Remove: true}); err != nil || s.total() != "20 EUR" {
+	if _, err := s.bookFile(f.with("1 a 10").named("two"), salesapi.CostTableOptions{Remove: true}); err != nil || s.total() != "20 EUR" {
 		t.Errorf("total %s and error %v, want 20 EUR", s.total(), err)
 	}
 }
@@ -272,7 +272,7 @@ func TestCostOnDayWithoutMidnight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &booking{opts: api.CostTableOptions{Zone: zone}, byClicks: map[string]*costSum{}}
+	b := &booking{opts: salesapi.CostTableOptions{Zone: zone}, byClicks: map[string]*costSum{}}
 	if err := b.add(&Row{Date: time.Date(2026, 9, 6, 0, 0, 0, 0, time.UTC)}); err != nil {
 		t.Fatal(err)
 	}

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
@@ -18,6 +18,7 @@ import (
 	"turnout/redirect/postback"
 	"turnout/sales/files/conversionfiles"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -33,7 +34,7 @@ const (
 var earnerFields = []string{costs.Link, costs.Tag, trackingField}
 
 // earningsSpec returns the description of a table of earnings.
-func earningsSpec(o *api.CostTableOptions) *moneytable.Spec {
+func earningsSpec(o *salesapi.CostTableOptions) *moneytable.Spec {
 	spec := conversionfiles.PayoutSpec(earningsField)
 	spec.AmountNoun, spec.FieldList = "earnings", "day, earnings, currency, status, link, tag or tracking_id"
 	for _, name := range earnerFields {
@@ -47,7 +48,7 @@ func earningsSpec(o *api.CostTableOptions) *moneytable.Spec {
 
 // EarningsFieldName is like [FieldName] for a file of earnings.
 func EarningsFieldName(key string) (string, error) {
-	return earningsSpec(&api.CostTableOptions{}).FieldName(key)
+	return earningsSpec(&salesapi.CostTableOptions{}).FieldName(key)
 }
 
 // An earningsReader reads the columns in which a File of earnings differs from one of costs.
@@ -90,7 +91,7 @@ func (e *earningsReader) checkColumns() error {
 	if t.Field(earningsField) == nil {
 		t.DoubtMissing(advice.Newf("there is no column with the earnings"), earningsField)
 	}
-	if len(e.selectors) == 0 && e.opts.Assigned[api.AllOthers] == "" {
+	if len(e.selectors) == 0 && e.opts.Assigned[salesapi.AllOthers] == "" {
 		t.DoubtMissing(advice.Newf("there is no column with a link, tag or tracking ID").
 			InText("; if all rows belong to one link or tag, set assign='*=SLUG' or assign='*=tag:TAG'").Offer(advice.Ask("assign")), trackingField)
 	}
@@ -106,7 +107,7 @@ func (e *earningsReader) parseRow(r *moneytable.Row, row *Row) bool {
 		return true
 	}
 	status, statusErr := e.statuses.Of(r)
-	if status == api.StatusIgnore {
+	if status == salesapi.StatusIgnore {
 		return false
 	}
 	// A negative amount takes back another row, whatever its status.
@@ -152,7 +153,7 @@ func (e *earningsReader) earnerOfRow(cells []sheet.Cell) (id string, _ earner) {
 		i = slices.IndexFunc(e.selectors, func(s selector) bool { return !cells[s.Index].IsEmpty() })
 	}
 	if i < 0 {
-		if id = e.opts.Assigned[api.AllOthers]; id == "" {
+		if id = e.opts.Assigned[salesapi.AllOthers]; id == "" {
 			return "", earner{err: errors.New("the row has an amount, but no link, tag or tracking ID, and it isn't the total of other rows")}
 		}
 		return id, e.resolve(id)
@@ -173,7 +174,7 @@ func (e *earningsReader) earnerOfRow(cells []sheet.Cell) (id string, _ earner) {
 }
 
 func (e *earningsReader) isAssigned(value string) bool {
-	return len(e.selectors) > 1 && value != api.AllOthers && e.opts.Assigned[strings.ToLower(value)] != ""
+	return len(e.selectors) > 1 && value != salesapi.AllOthers && e.opts.Assigned[strings.ToLower(value)] != ""
 }
 
 // namesLink reports whether a tracking ID is a link's slug, or starts with a host. An ID such as youtube/books
@@ -207,7 +208,7 @@ func (e *earningsReader) earnerOf(field, value string) earner {
 			to = tag
 		}
 	}
-	if target := e.opts.Assigned[api.AllOthers]; to.err != nil && target != "" {
+	if target := e.opts.Assigned[salesapi.AllOthers]; to.err != nil && target != "" {
 		return e.resolve(target)
 	}
 	return to

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -32,7 +32,7 @@ func importEarnings(files ...earningsFile) (result []string) {
 	var errs []string
 	for _, f := range files {
 		var err error
-		if _, errs, err = s.importFile(f.text, api.CostTableOptions{Earnings: true, Source: f.source, Assigned: f.assigned}); err != nil {
+		if _, errs, err = s.importFile(f.text, salesapi.CostTableOptions{Earnings: true, Source: f.source, Assigned: f.assigned}); err != nil {
 			errs = []string{"refused: " + err.Error()}
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 	"unicode"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
@@ -20,13 +19,14 @@ import (
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
 // Import reads the file src and books its rows, counting them in out. Importing the same file again
 // has no effect. If the file is refused, nothing is booked. After other errors, some costs may have
 // been booked.
-func (im *Importer) Import(ctx context.Context, src sheet.Source, o api.CostTableOptions, out *api.CostImportResult) error {
+func (im *Importer) Import(ctx context.Context, src sheet.Source, o salesapi.CostTableOptions, out *salesapi.CostImportResult) error {
 	settings := im.store.Settings()
 	env := Environment{DefaultCurrency: settings.ConversionSettings().DefaultCurrency, Now: im.now(), GetLink: im.store.Get}
 	env.Tags = func() (map[string]bool, error) { return im.tags(ctx) }
@@ -49,7 +49,7 @@ type Environment struct {
 // A File is an ad platform's file that has been checked and can be read without guessing.
 type File struct {
 	table *moneytable.Table
-	opts  api.CostTableOptions
+	opts  salesapi.CostTableOptions
 	env   Environment
 
 	day, end, click *moneytable.Column // nil if the file has no such column
@@ -88,7 +88,7 @@ const maxCached = 10_000
 // Open reads and checks the file src. It describes the file in out, and counts the rows that
 // [File.Rows] omits. If the file could be misread, the error is a [*textfile.FormatError]. The caller
 // must close the File.
-func Open(src sheet.Source, o api.CostTableOptions, env Environment, out *api.TableImportResult) (*File, error) {
+func Open(src sheet.Source, o salesapi.CostTableOptions, env Environment, out *salesapi.TableImportResult) (*File, error) {
 	t, err := moneytable.Open(src, specFor(&o), o.TableMapping, env.DefaultCurrency)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (f *File) Close() error { return f.table.Close() }
 
 // describe adds the mapping and the totals of f to out. It fails if most rows cover several
 // days.
-func (f *File) describe(out *api.TableImportResult) error {
+func (f *File) describe(out *salesapi.TableImportResult) error {
 	var totals moneytable.Totals
 	var days, periods int // numbers of rows
 	var firstPeriod error

@@ -4,11 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
 	"turnout/clicklog/dimension"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -34,7 +34,7 @@ func isDefaultSelector(name string) bool {
 
 // specFor returns the description of a table of costs. If there are filters, the file needs no selector
 // column.
-func specFor(o *api.CostTableOptions) *moneytable.Spec {
+func specFor(o *salesapi.CostTableOptions) *moneytable.Spec {
 	if o.Earnings {
 		return earningsSpec(o)
 	}
@@ -52,7 +52,7 @@ func specFor(o *api.CostTableOptions) *moneytable.Spec {
 }
 
 // preferExplicit turns off the detection of the given fields if the mapping names a column for one of them.
-func preferExplicit(spec *moneytable.Spec, o *api.CostTableOptions, fields []string) {
+func preferExplicit(spec *moneytable.Spec, o *salesapi.CostTableOptions, fields []string) {
 	for key := range o.Columns {
 		if f := spec.Lookup(key); f != nil && slices.Contains(fields, f.Name) {
 			for i := range spec.Fields {
@@ -63,7 +63,9 @@ func preferExplicit(spec *moneytable.Spec, o *api.CostTableOptions, fields []str
 }
 
 // FieldName returns the name of the field that key refers to in a mapping of columns.
-func FieldName(key string) (string, error) { return specFor(&api.CostTableOptions{}).FieldName(key) }
+func FieldName(key string) (string, error) {
+	return specFor(&salesapi.CostTableOptions{}).FieldName(key)
+}
 
 // checkColumns completes the mapping of the columns. It records a doubt if a column is missing, or
 // if one that would be skipped could change what is booked.

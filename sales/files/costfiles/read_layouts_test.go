@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
 	"turnout/internal/sheet/sheettest"
+	"turnout/sales/salesapi"
 )
 
 // readRows describes the rows of file, or the reason why it is refused.
-func readRows(file string, m api.TableMapping) string {
+func readRows(file string, m salesapi.TableMapping) string {
 	env := Environment{DefaultCurrency: "USD", Now: time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC)}
-	f, err := Open(sheettest.Source(file), api.CostTableOptions{TableMapping: m, Zone: time.UTC}, env, &api.TableImportResult{})
+	f, err := Open(sheettest.Source(file), salesapi.CostTableOptions{TableMapping: m, Zone: time.UTC}, env, &salesapi.TableImportResult{})
 	if err != nil {
 		return "refused: " + err.Error()
 	}
@@ -36,7 +36,7 @@ func readRows(file string, m api.TableMapping) string {
 // A layoutTest is a file and what readRows returns for it. If want ends in "…", it is a prefix.
 type layoutTest struct {
 	name, file string
-	mapping    api.TableMapping
+	mapping    salesapi.TableMapping
 	want       string
 }
 
@@ -50,7 +50,7 @@ func runLayoutTests(t *testing.T, tests []layoutTest) {
 	}
 }
 
-var inferred api.TableMapping
+var inferred salesapi.TableMapping
 
 func TestTotalRows(t *testing.T) {
 	const head, rows = "Campaign,Day,Cost\n", "Tea,2026-12-20,21.37\nCups,2026-12-20,4.11\n"
@@ -69,15 +69,15 @@ func TestTotalRows(t *testing.T) {
 		{"subtotals", head + rows + ",2026-12-20,25.48\nTea,2026-12-21,1.00\n,2026-12-21,1.00\nGrand Total,,26.48\n", inferred, both + " | Dec21 Tea 1.00"},
 		{"a row is missing", head + rows + "Total,,31.48\n", inferred, "refused: line 4: the file's total is 31.48, but its rows add up to 25.48; check that the file is complete and unfiltered, or set ignore_totals=true…"},
 		{"a row is missing above an unlabeled total", head + rows + ",,31.48\n", inferred, "refused: line 4: the file's total is 31.48…"},
-		{"a row is missing on purpose", head + rows + "Total,,31.48\n", api.TableMapping{IgnoreTotals: true}, both},
+		{"a row is missing on purpose", head + rows + "Total,,31.48\n", salesapi.TableMapping{IgnoreTotals: true}, both},
 		{"a total that looks like data", head + rows + "Samtals,2026-12-20,25.48\n", inferred, "refused: line 4: the amount 25.48 is the sum of other rows, so the row may be a total; if it is, remove it or set total_label=Samtals…"},
 		{"the file's total counts that row", head + rows + "Pots,2026-12-20,25.48\nTotal,,50.96\n", inferred, "refused: line 4: the amount 25.48 is the sum of other rows, so the row may be a total; if it isn't, set ignore_totals=true…"},
 		{"an unlabeled total counts that row", head + rows + "Pots,2026-12-20,25.48\n,,50.96\n", inferred, "refused: line 4: the amount 25.48 is the sum of other rows, so the row may be a total; if it isn't, set ignore_totals=true…"},
 		{"a total that looks like data, on an ambiguous day", head + "Tea,3/4/2026,21.37\nCups,3/4/2026,4.11\nSamtals,3/4/2026,25.48\n,,25.48\n", inferred,
 			"refused: line 4: the amount 25.48 is the sum of other rows, so the row may be a total; if it is, remove it or set total_label=Samtals…"},
 		{"a header row that starts like a comment", "Report, all campaigns\n#;Day;Campaign;Cost\n1;2026-12-20;Tea;21,37\n", inferred, "Dec20 Tea 21.37"},
-		{"its label is given", head + rows + "Samtals,2026-12-20,25.48\n", api.TableMapping{TotalLabels: []string{"Samtals"}}, both},
-		{"it is data", head + rows + "Pots,2026-12-20,25.48\n", api.TableMapping{IgnoreTotals: true}, both + " | Dec20 Pots 25.48"},
+		{"its label is given", head + rows + "Samtals,2026-12-20,25.48\n", salesapi.TableMapping{TotalLabels: []string{"Samtals"}}, both},
+		{"it is data", head + rows + "Pots,2026-12-20,25.48\n", salesapi.TableMapping{IgnoreTotals: true}, both + " | Dec20 Pots 25.48"},
 		{"round budgets", head + "A,2026-12-20,10\nB,2026-12-20,20\nC,2026-12-20,30\n", inferred, "Dec20 A 10 | Dec20 B 20 | Dec20 C 30"},
 		{"a campaign named like a total", head + rows + "Total Fitness,2026-12-20,3.00\n", inferred, both + " | Dec20 Total Fitness 3.00"},
 		{"a cost without a campaign", head + "Tea,2026-12-20,21.37\n(not set),2026-12-20,2.00\nCups,2026-12-20,4.11\nTotal,,27.48\n", inferred,
@@ -95,7 +95,7 @@ func TestSubtotalsThatHaveAllKeys(t *testing.T) {
 	const adSets, parts = "Campaign,Ad set", "Dec20 Tea 21.37 | Dec20 Tea 4.11"
 	const green, black = "Tea,Green,21.37", "Tea,Black,4.11"
 	const doubt = "refused: line 2: the row may be a subtotal of the rows that differ from it in the column "
-	byAdSet := api.TableMapping{Columns: map[string]string{"campaign": "Campaign", "sub1": "Ad set"}}
+	byAdSet := salesapi.TableMapping{Columns: map[string]string{"campaign": "Campaign", "sub1": "Ad set"}}
 	runLayoutTests(t, []layoutTest{
 		{"a label", file(adSets, green, black, "Tea,Total,25.48"), inferred, parts},
 		{"all", file(adSets, "Tea,All,25.48", "Cups,All,8.00", green, black, "Cups,Big,8.00") + "Total,,,33.48\n", inferred, parts + " | Dec20 Cups 8.00"},
@@ -105,12 +105,12 @@ func TestSubtotalsThatHaveAllKeys(t *testing.T) {
 		{"a label with another amount", file(adSets, "Tea,Total,30.00", green, black), inferred, doubt + `"Ad set"…`},
 		{"an empty cell with another amount", file(adSets, "Tea,,3.00", green, black), inferred, "Dec20 Tea 3.00 | " + parts},
 		{"round amounts", file(adSets, "Tea,,30", "Tea,Green,10", "Tea,Black,20"), inferred, doubt + `"Ad set"…`},
-		{"they are data", file(adSets, "Tea,,30", "Tea,Green,10", "Tea,Black,20"), api.TableMapping{IgnoreTotals: true}, "Dec20 Tea 30 | Dec20 Tea 10 | Dec20 Tea 20"},
+		{"they are data", file(adSets, "Tea,,30", "Tea,Green,10", "Tea,Black,20"), salesapi.TableMapping{IgnoreTotals: true}, "Dec20 Tea 30 | Dec20 Tea 10 | Dec20 Tea 20"},
 		{"all campaigns", file("Campaign", "All campaigns,30", "Tea,10", "Cups,20"), inferred, doubt + `"Campaign"; if it is, remove such rows or set total_label='All campaigns'…`},
-		{"that label is given", file("Campaign", "All campaigns,30", "Tea,10", "Cups,20"), api.TableMapping{TotalLabels: []string{"All campaigns"}}, "Dec20 Tea 10 | Dec20 Cups 20"},
+		{"that label is given", file("Campaign", "All campaigns,30", "Tea,10", "Cups,20"), salesapi.TableMapping{TotalLabels: []string{"All campaigns"}}, "Dec20 Tea 10 | Dec20 Cups 20"},
 		{"a total for each campaign", file("Campaign", "Tea Total,25.48", "Tea,21.37", "Tea,4.11", "Cups Total,8.00", "Cups,8.00"), inferred, parts + " | Dec20 Cups 8.00"},
 		{"only one of the labels is given", file("Campaign", "All teas,30", "Tea,10", "Tea,20") + "2026-12-21,Sum of day,1\n2026-12-21,Tea,1\n",
-			api.TableMapping{TotalLabels: []string{"Sum of day"}}, doubt + `"Campaign"…`},
+			salesapi.TableMapping{TotalLabels: []string{"Sum of day"}}, doubt + `"Campaign"…`},
 	})
 }
 
@@ -142,7 +142,7 @@ func TestCurrencyOfCosts(t *testing.T) {
 	}
 	runLayoutTests(t, []layoutTest{
 		{"a dollar sign", head + "$8.00\n", inferred, "Dec20 Tea 8.00 USD"},
-		{"a dollar sign in Australia", head + "$8.00\n", api.TableMapping{Currency: "AUD"}, "Dec20 Tea 8.00 AUD"},
+		{"a dollar sign in Australia", head + "$8.00\n", salesapi.TableMapping{Currency: "AUD"}, "Dec20 Tea 8.00 AUD"},
 		{"longer signs", head + "CA$7.00\n2026-12-20,Cups,R$ 7.00\n", inferred, "Dec20 Tea 7.00 CAD | Dec20 Cups 7.00 BRL"},
 		{"credits", head + "($7.00)\n2026-12-21,Tea,-2.00\n", inferred, "Dec20 Tea -7.00 USD | Dec21 Tea -2.00 USD"},
 		{"crowns", head + "8 kr\n", inferred, "line 2: the currency could be SEK or NOK or DKK or ISK; set it, as in currency=SEK"},
@@ -153,8 +153,8 @@ func TestCurrencyOfCosts(t *testing.T) {
 		{"a Spanish header", "Día;Campaña;Código de moneda;Coste\n2026-12-20;Té;MXN;80,25\n", inferred, "Dec20 Té 80.25 MXN"},
 		{"an unknown header", "Day,Campaign,Cost,Mynt\n2026-12-20,Tea,8.00,EUR\n", inferred,
 			`refused: line 1: the column "Mynt" would be skipped, but its values look like currencies, such as "EUR"; to use it, set column=currency=Mynt, or else skip_column=Mynt`},
-		{"that column is named", "Day,Campaign,Cost,Mynt\n2026-12-20,Tea,8.00,EUR\n", api.TableMapping{Columns: map[string]string{"currency": "mynt"}}, "Dec20 Tea 8.00 EUR"},
-		{"a column without a name", "Day,Campaign,Cost,\n2026-12-20,Tea,8.00,EUR\n", api.TableMapping{Columns: map[string]string{"currency": "#4"}}, "Dec20 Tea 8.00 EUR"},
+		{"that column is named", "Day,Campaign,Cost,Mynt\n2026-12-20,Tea,8.00,EUR\n", salesapi.TableMapping{Columns: map[string]string{"currency": "mynt"}}, "Dec20 Tea 8.00 EUR"},
+		{"a column without a name", "Day,Campaign,Cost,\n2026-12-20,Tea,8.00,EUR\n", salesapi.TableMapping{Columns: map[string]string{"currency": "#4"}}, "Dec20 Tea 8.00 EUR"},
 		{"only another column has one", "Day,Campaign,Cost,Budget (EUR)\n2026-12-20,Tea,8.00,20\n", inferred, `refused: line 1: the column "Cost" has no currency, but the column "Budget (EUR)" is in EUR…`},
 		{"name and column disagree", "Day,Campaign,Cost (USD),Currency\n2026-12-20,Tea,8.00,EUR\n", inferred, `refused: line 1: the amounts are in the column "Cost (USD)", but…`},
 		{"sign and column disagree", "Day,Campaign,Cost,Currency\n2026-12-20,Tea,£8.00,EUR\n", inferred, "line 2: the amount has the sign of GBP, but its currency is given as EUR"},
@@ -174,7 +174,7 @@ func TestAmountsAreReadByColumn(t *testing.T) {
 		{"another column", german + "4.100;1,5%\n", inferred, "Dec20 Tee 4100"},
 		{"the separator", german + "4.100;\n21.12.2026;Tee;900;\n", inferred, "Dec20 Tee 4100 | Dec21 Tee 900"},
 		{"no evidence", german + "4.100;\n", inferred, `line 2: cost: "4.100" has a point that could separate decimals or thousands; set decimal=comma or decimal=point`},
-		{"the mapping", german + "4.100;\n21.12.2026;Tee;1,50;\n", api.TableMapping{Decimal: "point"}, `Dec20 Tee 4.100 | line 3: cost: "1,50" doesn't fit decimal=point`},
+		{"the mapping", german + "4.100;\n21.12.2026;Tee;1,50;\n", salesapi.TableMapping{Decimal: "point"}, `Dec20 Tee 4.100 | line 3: cost: "1,50" doesn't fit decimal=point`},
 		{"micros", "segments.date,campaign.name,metrics.cost_micros\n2026-12-20,Tea,1250000\n", inferred, "Dec20 Tea 1.250000"},
 		{"a second amount", "Day,Campaign,Cost,Þóknun\n2026-12-20,Tea,$8.00,$1.20\n", inferred, `refused: line 1: the columns "Cost" and "Þóknun" could both be the cost; choose one with column=cost=Cost or column=cost=Þóknun`},
 		{"counts with decimals", "Date,Campaign,Spend,Adds to Cart,Assists\n2026-12-20,Tea,8.00,20.0,1.25\n", inferred, "Dec20 Tea 8.00"},
@@ -208,7 +208,7 @@ func TestDaysAndIDsOfCosts(t *testing.T) {
 		{"periods of one day", period + "2026-12-01,2026-12-20,,9.00\n2026-12-20,2026-12-20,Tea,9.00\n", inferred, "Dec20 Tea 9.00"},
 		{"the campaign's dates", "Day," + period + "2026-12-20,2026-01-01,2026-12-31,Tea,9.00\n", inferred, "Dec20 Tea 9.00"},
 		{"a period with unknown names", "Awal,Akhir,Campaign,Cost\n2026-11-03,2026-11-30,Tea,9\n", inferred, "refused: line 2: the row covers all days from 2026-11-03 to 2026-11-30…"},
-		{"its start is named", "Awal,Akhir,Campaign,Cost\n2026-11-03,2026-11-30,Tea,9\n", api.TableMapping{Columns: map[string]string{"day": "Awal"}}, "refused: line 2: the row covers all days…"},
+		{"its start is named", "Awal,Akhir,Campaign,Cost\n2026-11-03,2026-11-30,Tea,9\n", salesapi.TableMapping{Columns: map[string]string{"day": "Awal"}}, "refused: line 2: the row covers all days…"},
 		{"days with unknown names", "Awal,Akhir,Campaign,Cost\n2026-11-03,2026-11-03,Tea,9\n", inferred, "Nov3 Tea 9"},
 		{"a week", "Week,Campaign,Cost\n2026-11-02,Tea,9\n", inferred, `refused: line 1: the column "Week" may hold the start of a longer period; ` + new(File).exportByDay()},
 		{"one period among days", period + "2026-12-01,2026-12-01,Tea,1\n2026-12-02,2026-12-03,Tea,2\n2026-12-04,2026-12-04,Tea,4\n", inferred,
@@ -226,7 +226,7 @@ func TestDaysAndIDsOfCosts(t *testing.T) {
 		{"periods that start on consecutive days", times + "2026-11-03,2026-11-30,Tea,9\n2026-11-04,2026-11-30,Tea,8\n", inferred, "refused: line 2: the row covers all days…"},
 		{"days that end at midnight", times + "2026-11-03 00:00,2026-11-04 00:00,Tea,9\n2026-11-04 00:00,2026-11-05 00:00,Tea,8\n", inferred, "Nov3 Tea 9 | Nov4 Tea 8"},
 		{"a campaign's ID and type", "date,campaign_id,campaign_type,spend\n2026-12-20,1001,Search,1\n", inferred, "Dec20 1001 1"},
-		{"a rounded ID", "Day,Ad ID,Cost\n2026-12-20,1.2398E+17,1\n", api.TableMapping{Columns: map[string]string{"sub1": "Ad ID"}}, "line 2: sub1: a spreadsheet rounded it to 1.2398E+17…"},
+		{"a rounded ID", "Day,Ad ID,Cost\n2026-12-20,1.2398E+17,1\n", salesapi.TableMapping{Columns: map[string]string{"sub1": "Ad ID"}}, "line 2: sub1: a spreadsheet rounded it to 1.2398E+17…"},
 		{"an unused rounded ID", "Day,Campaign,Ad ID,Cost\n2026-12-20,Tea,1.2398E+17,1\n", inferred, "Dec20 Tea 1"},
 	})
 }

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/sheet/sheettest"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/attribution"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -61,7 +61,7 @@ func TestCostsOfSingleClicks(t *testing.T) {
 	forgotten, _, _ := strings.Cut(strings.Split(file, "\n")[3], ",")
 	s := &fakeStore{booked: map[string]costs.Cost{}}
 	for range 2 {
-		got, said, err := s.importFile(file, api.CostTableOptions{Zone: time.FixedZone("", 3600)})
+		got, said, err := s.importFile(file, salesapi.CostTableOptions{Zone: time.FixedZone("", 3600)})
 		want := []string{"2026-12-21 link:7 only:true sub1:0 utm_campaign:A & B = 0.30 USD", "2026-12-21 link:7 only:true sub1:1 utm_campaign:A & B = 0.40 USD"}
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("got %q, %v, want %q", got, err, want)
@@ -81,13 +81,13 @@ func keyOf(c *costs.Cost) string {
 }
 
 // importFile imports file and returns all booked costs and the errors of its rows.
-func (s *fakeStore) importFile(file string, o api.CostTableOptions) (booked, rowErrors []string, err error) {
+func (s *fakeStore) importFile(file string, o salesapi.CostTableOptions) (booked, rowErrors []string, err error) {
 	if o.Zone == nil {
 		o.Zone = time.UTC
 	}
 	im := NewImporter(s, s, s, s)
 	im.now = func() time.Time { return time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC) }
-	var out api.CostImportResult
+	var out salesapi.CostImportResult
 	err = im.Import(context.Background(), sheettest.Source(file), o, &out)
 	for _, e := range out.Errors {
 		rowErrors = append(rowErrors, fmt.Sprintf("%d: %s", e.Line, e.Error))
@@ -103,7 +103,7 @@ func (s *fakeStore) importFile(file string, o api.CostTableOptions) (booked, row
 func TestPlatformExports(t *testing.T) {
 	for name, test := range map[string]struct {
 		file string
-		o    api.CostTableOptions
+		o    salesapi.CostTableOptions
 		want []string
 	}{
 		"Google Ads, a row for each device": {`Campaign report
@@ -114,22 +114,22 @@ Day,Campaign,Device,Currency code,Cost,Impr.,Clicks,Cost / conv.
 2026-12-20,Summer,Tablets,CAD, --,5,0,--
 2026-12-21,Summer,Computers,CAD,4.50,50,2,0.50
 Total: Account, --, --,CAD,"1,019.10",155,7,--
-`, api.CostTableOptions{}, []string{"2026-12-20 utm_campaign:Summer = 1014.60 CAD", "2026-12-21 utm_campaign:Summer = 4.50 CAD"}},
+`, salesapi.CostTableOptions{}, []string{"2026-12-20 utm_campaign:Summer = 1014.60 CAD", "2026-12-21 utm_campaign:Summer = 4.50 CAD"}},
 		"Google Ads in German": {"Kampagnenbericht\nTag\tKampagne\tWährungscode\tKosten\n20.12.2026\tWinter\tEUR\t1.234,50\n21.12.2026\tWinter\tEUR\t2.000\n",
-			api.CostTableOptions{TableMapping: api.TableMapping{Columns: map[string]string{"day": "Tag", "campaign": "Kampagne", "cost": "Kosten", "currency": "Währungscode"}}},
+			salesapi.CostTableOptions{TableMapping: salesapi.TableMapping{Columns: map[string]string{"day": "Tag", "campaign": "Kampagne", "cost": "Kosten", "currency": "Währungscode"}}},
 			[]string{"2026-12-20 utm_campaign:Winter = 1234.50 EUR", "2026-12-21 utm_campaign:Winter = 2000 EUR"}},
 		"Meta": {`"Reporting starts","Reporting ends","Campaign name","Ad ID","Amount spent (GBP)",Impressions
 2026-12-20,2026-12-20,,,30.00,900
 2026-12-20,2026-12-20,A & B,11,"10,00",500
 2026-12-20,2026-12-20,A & B,12,"20,00",400
-`, api.CostTableOptions{TableMapping: api.TableMapping{Columns: map[string]string{"sub2": "ad id"}}, Filters: []costs.Condition{{Name: "utm_source", Value: "meta"}}},
+`, salesapi.CostTableOptions{TableMapping: salesapi.TableMapping{Columns: map[string]string{"sub2": "ad id"}}, Filters: []costs.Condition{{Name: "utm_source", Value: "meta"}}},
 			[]string{"2026-12-20 sub2:11 utm_source:meta = 10.00 GBP", "2026-12-20 sub2:12 utm_source:meta = 20.00 GBP"}},
 		"Microsoft Advertising": {"\"Report Name: x\"\r\n\r\n\"TimePeriod\",\"CampaignName\",\"CurrencyCode\",\"Spend\"\r\n" +
 			"\"12/3/2026\",\"B\",\"USD\",\"1,234\"\r\n\"12/13/2026\",\"B\",\"USD\",\"7.05\"\r\n\r\n\"©2026 Microsoft Corporation. All rights reserved. \"\r\n",
-			api.CostTableOptions{}, []string{"2026-12-03 utm_campaign:B = 1234 USD", "2026-12-13 utm_campaign:B = 7.05 USD"}},
+			salesapi.CostTableOptions{}, []string{"2026-12-03 utm_campaign:B = 1234 USD", "2026-12-13 utm_campaign:B = 7.05 USD"}},
 		"TikTok and a list by hand": {"Date;Link;Cost\n20261220;https://go.example.com/deal?x=1;$ 3.50\n24/12/26;go/deal;2\n24/12/26;www.example.com/go/deal;1\nTotal of 3 results;;6.5\n",
-			api.CostTableOptions{TableMapping: api.TableMapping{Currency: "SEK"}}, []string{"2026-12-20 link:8 = 3.50 USD", "2026-12-24 link:7 = 3 SEK"}},
-		"what an account paid": {"day,spent\n2026-12-20,5\n", api.CostTableOptions{Filters: []costs.Condition{{Name: "utm_source", Value: "x"}}}, []string{"2026-12-20 utm_source:x = 5 USD"}},
+			salesapi.CostTableOptions{TableMapping: salesapi.TableMapping{Currency: "SEK"}}, []string{"2026-12-20 link:8 = 3.50 USD", "2026-12-24 link:7 = 3 SEK"}},
+		"what an account paid": {"day,spent\n2026-12-20,5\n", salesapi.CostTableOptions{Filters: []costs.Condition{{Name: "utm_source", Value: "x"}}}, []string{"2026-12-20 utm_source:x = 5 USD"}},
 	} {
 		s := &fakeStore{booked: map[string]costs.Cost{}}
 		for range 2 {
@@ -152,7 +152,7 @@ func TestBadRows(t *testing.T) {
 		"day,link,cost\n2026-12-20,deal,1\n":                                   `2: link "deal" not found`,
 	} {
 		s := &fakeStore{booked: map[string]costs.Cost{}}
-		if _, said, err := s.importFile(file, api.CostTableOptions{}); err != nil || len(said) != 1 || !strings.HasPrefix(said[0], want) {
+		if _, said, err := s.importFile(file, salesapi.CostTableOptions{}); err != nil || len(said) != 1 || !strings.HasPrefix(said[0], want) {
 			t.Errorf("%q: %q, %v; want %s", file, said, err, want)
 		}
 	}
@@ -162,12 +162,12 @@ func TestBadRows(t *testing.T) {
 		"campaign,cost\n":     "there is no column with the day",
 		"day,campaign,ctr\n1": "there is no column with the cost",
 	} {
-		if _, _, err := new(fakeStore).importFile(file, api.CostTableOptions{}); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := new(fakeStore).importFile(file, salesapi.CostTableOptions{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", file, err, want)
 		}
 	}
 	s := &fakeStore{booked: map[string]costs.Cost{}}
-	got, _, err := s.importFile("day,campaign,cost\n3/4/2026,a,1\n", api.CostTableOptions{TableMapping: api.TableMapping{Dates: "month-first"}, Zone: time.FixedZone("", -5*3600)})
+	got, _, err := s.importFile("day,campaign,cost\n3/4/2026,a,1\n", salesapi.CostTableOptions{TableMapping: salesapi.TableMapping{Dates: "month-first"}, Zone: time.FixedZone("", -5*3600)})
 	if c := s.booked["2026-03-04 utm_campaign:a"]; err != nil || len(got) != 1 || c.From.Format(time.RFC3339) != "2026-03-04T05:00:00Z" || c.To.Sub(c.From) != 24*time.Hour {
 		t.Errorf("%+v, %v", s.booked, err)
 	}
@@ -175,7 +175,7 @@ func TestBadRows(t *testing.T) {
 
 func TestColumnOfPlatformsIsSuggestedAsTheSource(t *testing.T) {
 	s := &fakeStore{booked: map[string]costs.Cost{}}
-	_, _, err := s.importFile("date,channel,spend\n2026-12-03,google,5.00\n2026-12-03,meta,7.00\n", api.CostTableOptions{})
+	_, _, err := s.importFile("date,channel,spend\n2026-12-03,google,5.00\n2026-12-03,meta,7.00\n", salesapi.CostTableOptions{})
 	if err == nil || !strings.Contains(err.Error(), "column=utm_source=channel") {
 		t.Errorf("got the error %v, want one that suggests utm_source", err)
 	}
@@ -189,7 +189,7 @@ func TestCampaignIDIsTheLastResort(t *testing.T) {
 		"campaign title": "",
 	} {
 		s := &fakeStore{booked: map[string]costs.Cost{}}
-		_, _, err := s.importFile("date,campaign_id,"+column+",spend\n2026-12-03,1001,meta,5.00\n", api.CostTableOptions{})
+		_, _, err := s.importFile("date,campaign_id,"+column+",spend\n2026-12-03,1001,meta,5.00\n", salesapi.CostTableOptions{})
 		if _, booked := s.booked[want]; want != "" && !booked {
 			t.Errorf("beside %q: booked %v with the error %v, want %s", column, s.booked, err, want)
 		}

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/api"
 	"turnout/internal/advice"
 	"turnout/internal/ascii"
 	"turnout/internal/money"
 	"turnout/internal/textfile"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/costs"
 )
 
@@ -32,7 +32,7 @@ type layout struct {
 const sourceField = "utm_source"
 
 // sourceOf returns the source of a file. Its name is empty if the options don't specify one.
-func sourceOf(l layout, o *api.CostTableOptions) costs.Source {
+func sourceOf(l layout, o *salesapi.CostTableOptions) costs.Source {
 	var filter, mapping []string
 	for _, c := range o.Filters {
 		filter = append(filter, c.Name+":"+ascii.ToLower(c.Value))

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/iso4217"
 	"turnout/internal/sheet"

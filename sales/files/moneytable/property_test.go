@@ -14,7 +14,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/clicklog/click"
 	"turnout/internal/advice"
 	"turnout/internal/money"
@@ -22,6 +21,7 @@ import (
 	"turnout/internal/textfile"
 	"turnout/sales/files/conversionfiles"
 	"turnout/sales/files/costfiles"
+	"turnout/sales/salesapi"
 )
 
 var numLayouts = flag.Int("layouts", 300, "`number` of random layouts for each of sales and costs")
@@ -36,12 +36,12 @@ func (t totals) add(amount money.Decimal, key ...any) {
 }
 
 // A reader reads a file. It returns the errors of the rejected rows, or the one that refuses the file.
-type reader func(file string, m api.TableMapping) (totals, []error)
+type reader func(file string, m salesapi.TableMapping) (totals, []error)
 
 // follow changes m as the first suggestion of err says, and reports whether there is one. Where only
 // the user can know the answer, which is the name of a missing column or the meaning of a word, it is
 // taken from s.
-func (s *style) follow(err error, m *api.TableMapping) bool {
+func (s *style) follow(err error, m *salesapi.TableMapping) bool {
 	a := advice.Of(err)
 	if refusal, ok := errors.AsType[*textfile.FormatError](err); ok {
 		for _, other := range refusal.Others {
@@ -92,7 +92,7 @@ func checkLayouts(t *testing.T, generate func(*style) (file string, want totals)
 	for seed := range uint64(*numLayouts) {
 		s := newStyle(rand.New(rand.NewPCG(seed, 1)))
 		file, want := generate(s)
-		m := api.TableMapping{Columns: map[string]string{}, Statuses: map[string]string{}}
+		m := salesapi.TableMapping{Columns: map[string]string{}, Statuses: map[string]string{}}
 		got, errs := read(file, m)
 		runs, said := 1, slices.Clone(errs)
 		for ; len(errs) > 0 && runs < maxRuns; runs++ {
@@ -153,8 +153,8 @@ func TestSalesInAnyLayout(t *testing.T) {
 		s.addTotal(r, s.order, payout, sum)
 		return s.write(r), want
 	}
-	checkLayouts(t, generate, func(file string, m api.TableMapping) (got totals, errs []error) {
-		f, err := conversionfiles.Open(sheettest.Source(file), m, "USD", &api.TableImportResult{})
+	checkLayouts(t, generate, func(file string, m salesapi.TableMapping) (got totals, errs []error) {
+		f, err := conversionfiles.Open(sheettest.Source(file), m, "USD", &salesapi.TableImportResult{})
 		if err != nil {
 			return nil, []error{err}
 		}
@@ -225,9 +225,9 @@ func TestCostsInAnyLayout(t *testing.T) {
 		}
 		return s.write(r), want
 	}
-	checkLayouts(t, generate, func(file string, m api.TableMapping) (got totals, errs []error) {
+	checkLayouts(t, generate, func(file string, m salesapi.TableMapping) (got totals, errs []error) {
 		env := costfiles.Environment{DefaultCurrency: "USD", Now: today}
-		f, err := costfiles.Open(sheettest.Source(file), api.CostTableOptions{TableMapping: m, Zone: time.UTC}, env, &api.TableImportResult{})
+		f, err := costfiles.Open(sheettest.Source(file), salesapi.CostTableOptions{TableMapping: m, Zone: time.UTC}, env, &salesapi.TableImportResult{})
 		if err != nil {
 			return nil, []error{err}
 		}

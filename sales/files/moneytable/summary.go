@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 )
 
 // Totals adds up the amounts of a file by currency and status. The zero value is empty.
@@ -21,12 +21,12 @@ func (t *Totals) Add(currency, status string, amount money.Decimal) {
 }
 
 // List returns the totals, sorted by currency and status.
-func (t *Totals) List() []api.TableTotal {
-	var list []api.TableTotal
+func (t *Totals) List() []salesapi.TableTotal {
+	var list []salesapi.TableTotal
 	for p, s := range t.sums {
-		list = append(list, api.TableTotal{Currency: p.currency, Status: p.status, Amount: money.Format(s.amount), Rows: s.rows})
+		list = append(list, salesapi.TableTotal{Currency: p.currency, Status: p.status, Amount: money.Format(s.amount), Rows: s.rows})
 	}
-	slices.SortFunc(list, func(a, b api.TableTotal) int {
+	slices.SortFunc(list, func(a, b salesapi.TableTotal) int {
 		return cmp.Or(cmp.Compare(a.Currency, b.Currency), cmp.Compare(a.Status, b.Status))
 	})
 	return list

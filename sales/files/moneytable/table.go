@@ -19,9 +19,10 @@ import (
 	"strconv"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"
+	"turnout/sales/salesapi"
 )
 
 // Currency is the name of the field for a column of currencies, which every table can have.
@@ -117,7 +118,7 @@ type Table struct {
 
 	sheet           *sheet.Table
 	spec            *Spec
-	mapping         api.TableMapping
+	mapping         salesapi.TableMapping
 	defaultCurrency string
 	byField         map[string][]*Column
 	footnotes       []string // the first texts below the header row that have a row to themselves
@@ -137,7 +138,7 @@ type Table struct {
 
 // Open reads the header row of src and profiles its columns. defaultCurrency is the currency that
 // the caller uses for rows without one. The caller must close the Table.
-func Open(src sheet.Source, spec *Spec, m api.TableMapping, defaultCurrency string) (*Table, error) {
+func Open(src sheet.Source, spec *Spec, m salesapi.TableMapping, defaultCurrency string) (*Table, error) {
 	t := &Table{spec: spec, mapping: m, defaultCurrency: defaultCurrency, totalLabels: sheet.Words{}}
 	for _, label := range m.TotalLabels {
 		t.totalLabels[sheet.Fold(label)] = 0
@@ -227,7 +228,7 @@ func Argument(text string) string {
 
 // Describe adds the mapping of the columns and the notices about the file to out. It must be called
 // after Check.
-func (t *Table) Describe(out *api.TableImportResult) {
+func (t *Table) Describe(out *salesapi.TableImportResult) {
 	for _, c := range t.Columns {
 		for _, field := range c.fields {
 			out.AddColumn(c.Name, field)

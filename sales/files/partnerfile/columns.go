@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"

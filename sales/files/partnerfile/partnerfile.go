@@ -15,13 +15,14 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
 	"turnout/internal/textfile"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/history"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
 )
 
@@ -56,7 +57,7 @@ type Options struct {
 
 // A Plan is the result of reading a table.
 type Plan struct {
-	api.PartnerImportResult
+	salesapi.PartnerImportResult
 
 	store    Store
 	partners Partners
@@ -75,7 +76,7 @@ type Plan struct {
 // read error.
 func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o Options) (_ *Plan, err error) {
 	p := &Plan{store: store, partners: known, options: o, existing: known.Partners(), owners: map[[2]string]int{}}
-	p.Partners = []api.ImportedPartner{}
+	p.Partners = []salesapi.ImportedPartner{}
 	p.Errors = []api.LineError{}
 	p.Notices = []api.Notice{}
 	p.settings, _ = store.SettingsWithRevision()
@@ -134,7 +135,7 @@ func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o 
 }
 
 // identify sets the name and the default slug of v, and claims them.
-func (p *Plan) identify(v *api.ImportedPartner) (err error) {
+func (p *Plan) identify(v *salesapi.ImportedPartner) (err error) {
 	if v.Label != "" {
 		v.Name, err = p.nameOf(v)
 	}
@@ -145,7 +146,7 @@ func (p *Plan) identify(v *api.ImportedPartner) (err error) {
 }
 
 // add checks a row and adds it to the plan.
-func (p *Plan) add(v api.ImportedPartner) error {
+func (p *Plan) add(v salesapi.ImportedPartner) error {
 	_, exists := p.existing[v.Name]
 	onlyDetails := exists && v.Target+v.Slug == "" && len(v.Coupons) == 0 && v.Commission == nil
 	if v.Target == "" && !onlyDetails && (len(v.Coupons) == 0 || v.Slug != "") {
@@ -199,7 +200,7 @@ func (p *Plan) add(v api.ImportedPartner) error {
 }
 
 // claim returns an error if an earlier row has the name, the slug or a coupon of v.
-func (p *Plan) claim(v *api.ImportedPartner) (err error) {
+func (p *Plan) claim(v *salesapi.ImportedPartner) (err error) {
 	claims := [][2]string{{"name", v.Name}, {"slug", v.Slug}}
 	for _, code := range v.Coupons {
 		claims = append(claims, [2]string{"coupon", strings.TrimSpace(code)})
@@ -275,7 +276,7 @@ func (p *Plan) checkTaggedLinks(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	p.Partners = slices.DeleteFunc(p.Partners, func(v api.ImportedPartner) bool {
+	p.Partners = slices.DeleteFunc(p.Partners, func(v salesapi.ImportedPartner) bool {
 		switch c := claims[v.Name]; {
 		case c == nil:
 		case c.others.Links > 0:
@@ -296,7 +297,7 @@ func (p *Plan) checkTaggedLinks(ctx context.Context) error {
 
 // newLink returns the link to create for v, and gives v its canonical slug and target. It returns nil if
 // v has no link, or if the link exists.
-func (p *Plan) newLink(v *api.ImportedPartner) (*link.Link, error) {
+func (p *Plan) newLink(v *salesapi.ImportedPartner) (*link.Link, error) {
 	if v.Target == "" {
 		return nil, nil
 	}

@@ -9,14 +9,15 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
 )
 
 // parsePerson sets the email address, the note and the payout details of v.
-func (t *table) parsePerson(row *sheet.Row, v *api.ImportedPartner) (err error) {
+func (t *table) parsePerson(row *sheet.Row, v *salesapi.ImportedPartner) (err error) {
 	text := func(field string) string {
 		cell := t.cell(row, field)
 		if cell.Err != nil {
@@ -53,7 +54,7 @@ func (t *table) parsePerson(row *sheet.Row, v *api.ImportedPartner) (err error) 
 
 // nameOf returns the name of the row's partner. If the label has no Latin spelling, the name comes from the slug,
 // a coupon or a hash of the label. If no partner has that name, but one is displayed as the label, the row is that one's.
-func (p *Plan) nameOf(v *api.ImportedPartner) (string, error) {
+func (p *Plan) nameOf(v *salesapi.ImportedPartner) (string, error) {
 	name := latinName(v.Label)
 	if name == "" {
 		for _, text := range append([]string{v.Slug}, v.Coupons...) {
@@ -93,7 +94,7 @@ func (p *Plan) nameOf(v *api.ImportedPartner) (string, error) {
 }
 
 // planUpdate plans to give the existing partner of v the details that its row has, if they differ.
-func (p *Plan) planUpdate(v *api.ImportedPartner, row partners.Person) {
+func (p *Plan) planUpdate(v *salesapi.ImportedPartner, row partners.Person) {
 	e := p.existing[v.Name]
 	old, next := e.Value.Person, &e.Value.Person
 	next.DisplayName = cmp.Or(old.DisplayName, row.DisplayName)

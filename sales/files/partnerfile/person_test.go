@@ -3,7 +3,7 @@ package partnerfile
 import (
 	"testing"
 
-	"turnout/admin/api"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
 )
 
@@ -21,7 +21,7 @@ func TestPayoutDetailsNeverGoToANamesake(t *testing.T) {
 		"Leo Berg":   "leo",
 		"Noa Berg":   "noa-berg",
 	} {
-		got, err := p.nameOf(&api.ImportedPartner{Label: label, Payout: &partners.Payout{}})
+		got, err := p.nameOf(&salesapi.ImportedPartner{Label: label, Payout: &partners.Payout{}})
 		if got != want || (err != nil) != (want == "") {
 			t.Errorf("%s: got %q, %v; want %q", label, got, err, want)
 		}

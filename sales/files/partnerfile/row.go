@@ -11,11 +11,12 @@ import (
 	"strings"
 	"unicode"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
 	"turnout/sales/files/moneytable"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/partners"
 )
@@ -36,7 +37,7 @@ func (t *table) isTotal(row *sheet.Row) bool {
 }
 
 // parseRow parses the cells of a row. currency is the cluster's default currency.
-func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v api.ImportedPartner, err error) {
+func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v salesapi.ImportedPartner, err error) {
 	if row.Err != nil {
 		return v, row.Err
 	}

@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/salesapi"
 )
 
 // webAddress matches a canonical target, and captures its origin and its query.
@@ -42,7 +43,7 @@ func ShopLink(slug, target string) *link.Link {
 }
 
 // newShopLink returns the shop link to create for v. It returns nil if v gets none, or has it already.
-func (p *Plan) newShopLink(v *api.ImportedPartner) (*link.Link, error) {
+func (p *Plan) newShopLink(v *salesapi.ImportedPartner) (*link.Link, error) {
 	l := ShopLink(v.Slug, v.Target)
 	if l == nil || !p.options.ProductLinks {
 		return nil, nil

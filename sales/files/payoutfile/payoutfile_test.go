@@ -6,8 +6,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
 	"turnout/sales/state/statements"
 )
@@ -22,7 +22,7 @@ func amountOf(text string) statements.Money {
 func TestAmountsThatAreLeftOutHaveAReason(t *testing.T) {
 	for _, tt := range []struct {
 		service, payable, reason string
-		change                   func(*statements.Balance, *api.Payee)
+		change                   func(*statements.Balance, *salesapi.Payee)
 	}{
 		{"paypal", "25.00 USD", "", nil},
 		{"paypal", "24.99 USD", "below_minimum", nil},
@@ -34,17 +34,17 @@ func TestAmountsThatAreLeftOutHaveAReason(t *testing.T) {
 		{"wise", "30.00 BRL", "currency", nil},
 		{"wise", "1000000 JPY", "", nil},
 		{"wise", "1000001 JPY", "above_maximum", nil},
-		{"wise", "0 EUR", "held", func(b *statements.Balance, _ *api.Payee) { b.Held = amountOf("5 EUR") }},
-		{"wise", "5 EUR", "pending_payout", func(b *statements.Balance, _ *api.Payee) { b.Payout = "P1" }},
-		{"wise", "5 EUR", "deleted", func(b *statements.Balance, _ *api.Payee) { b.Partner = "gone" }},
-		{"wise", "5 EUR", "full", func(b *statements.Balance, _ *api.Payee) { b.OpenLines = statements.MaxPayoutLines }},
-		{"wise", "5 EUR", "too_many_lines", func(b *statements.Balance, _ *api.Payee) { b.OpenLines = statements.MaxPayoutLines + 1 }},
-		{"wise", "5 EUR", "no_details", func(_ *statements.Balance, p *api.Payee) { p.Method = "" }},
-		{"wise", "5 EUR", "other_method", func(_ *statements.Balance, p *api.Payee) { p.Method = "paypal" }},
-		{"wise", "5 EUR", "unsafe_address", func(_ *statements.Balance, p *api.Payee) { p.Account = "=1+1@example.com" }},
+		{"wise", "0 EUR", "held", func(b *statements.Balance, _ *salesapi.Payee) { b.Held = amountOf("5 EUR") }},
+		{"wise", "5 EUR", "pending_payout", func(b *statements.Balance, _ *salesapi.Payee) { b.Payout = "P1" }},
+		{"wise", "5 EUR", "deleted", func(b *statements.Balance, _ *salesapi.Payee) { b.Partner = "gone" }},
+		{"wise", "5 EUR", "full", func(b *statements.Balance, _ *salesapi.Payee) { b.OpenLines = statements.MaxPayoutLines }},
+		{"wise", "5 EUR", "too_many_lines", func(b *statements.Balance, _ *salesapi.Payee) { b.OpenLines = statements.MaxPayoutLines + 1 }},
+		{"wise", "5 EUR", "no_details", func(_ *statements.Balance, p *salesapi.Payee) { p.Method = "" }},
+		{"wise", "5 EUR", "other_method", func(_ *statements.Balance, p *salesapi.Payee) { p.Method = "paypal" }},
+		{"wise", "5 EUR", "unsafe_address", func(_ *statements.Balance, p *salesapi.Payee) { p.Account = "=1+1@example.com" }},
 	} {
-		balance, payee := statements.Balance{Partner: "mia", Payable: amountOf(tt.payable)}, api.Payee{Method: tt.service, Account: "a@example.com"}
-		payees := map[string]api.Payee{"ada": payee}
+		balance, payee := statements.Balance{Partner: "mia", Payable: amountOf(tt.payable)}, salesapi.Payee{Method: tt.service, Account: "a@example.com"}
+		payees := map[string]salesapi.Payee{"ada": payee}
 		if tt.change != nil {
 			tt.change(&balance, &payee)
 		}
@@ -62,9 +62,9 @@ func TestAmountsThatAreLeftOutHaveAReason(t *testing.T) {
 
 func TestFiles(t *testing.T) {
 	const header = "name,recipientEmail,paymentReference,receiverType,amountCurrency,amount,sourceCurrency,targetCurrency,type\r\n"
-	p := api.Payout{Items: []api.PayoutItem{
-		{Partner: "mia", Payee: &api.Payee{Name: `=SUM(1,"2")`, Account: "mia@example.com"}, Amount: map[string]string{"EUR": "1234.5"}},
-		{Partner: strings.Repeat("a", 31), Payee: &api.Payee{Name: "Li", Holder: "李娜", Business: true, Account: "li@example.com"}, Amount: map[string]string{"JPY": "900.00"}},
+	p := salesapi.Payout{Items: []salesapi.PayoutItem{
+		{Partner: "mia", Payee: &salesapi.Payee{Name: `=SUM(1,"2")`, Account: "mia@example.com"}, Amount: map[string]string{"EUR": "1234.5"}},
+		{Partner: strings.Repeat("a", 31), Payee: &salesapi.Payee{Name: "Li", Holder: "李娜", Business: true, Account: "li@example.com"}, Amount: map[string]string{"JPY": "900.00"}},
 	}}
 	p.ID, p.Status, p.Total = "P1", statements.PayoutPending, map[string]string{"EUR": "1234.5", "JPY": "900.00"}
 	for _, tt := range []struct {

@@ -7,9 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"turnout/admin/api"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/statements"
 )
 
@@ -20,14 +20,14 @@ func NewID() string { return "P" + rand.Text()[:7] }
 // A Plan is a payout that hasn't been stored.
 type Plan struct {
 	statements.Payout
-	LeftOut []api.LeftOut
+	LeftOut []salesapi.LeftOut
 	Restore *statements.Restore // of one of the included balances
 }
 
 // Plan divides the balances into the amounts that s can pay, and those that are left out. payees has all existing
 // partners, and minimum the least amount to pay in some currencies. No amount is rounded or converted.
-func (s *Service) Plan(balances []statements.Balance, payees map[string]api.Payee, minimum statements.Money) Plan {
-	p, room := Plan{LeftOut: []api.LeftOut{}}, statements.MaxPayoutLines
+func (s *Service) Plan(balances []statements.Balance, payees map[string]salesapi.Payee, minimum statements.Money) Plan {
+	p, room := Plan{LeftOut: []salesapi.LeftOut{}}, statements.MaxPayoutLines
 	p.Service = s.Name
 	for _, b := range balances {
 		payee, exists := payees[b.Partner]
@@ -41,7 +41,7 @@ func (s *Service) Plan(balances []statements.Balance, payees map[string]api.Paye
 			if why == (reason{}) {
 				item.Amount[currency], item.Lines = money.Format(amount), append(item.Lines, b.Lines[currency]...)
 			} else if !amount.IsZero() {
-				p.LeftOut = append(p.LeftOut, api.LeftOut{
+				p.LeftOut = append(p.LeftOut, salesapi.LeftOut{
 					Partner: b.Partner, Name: cmp.Or(payee.Name, b.Partner), Amount: money.Format(amount), Currency: currency, Reason: why.code, Detail: why.text,
 				})
 			}
@@ -57,7 +57,7 @@ func (s *Service) Plan(balances []statements.Balance, payees map[string]api.Paye
 // A reason explains why an amount is left out. The zero value means that it isn't.
 type reason struct{ code, text string }
 
-func (s *Service) checkPartner(b *statements.Balance, payee api.Payee, exists bool) reason {
+func (s *Service) checkPartner(b *statements.Balance, payee salesapi.Payee, exists bool) reason {
 	switch other := Services[payee.Method]; {
 	case b.Payout != "" && (other == s || other == nil):
 		return reason{"pending_payout", fmt.Sprintf("In the payout %s, which isn't marked as paid yet", b.Payout)}
@@ -102,15 +102,15 @@ func checkSize(lines, room int) reason {
 }
 
 // Summarize converts p to its form in the API's list.
-func Summarize(p *statements.Payout) api.PayoutSummary {
-	return api.PayoutSummary{PayoutHeader: p.PayoutHeader, Partners: len(p.Items), Total: p.Total().Strings()}
+func Summarize(p *statements.Payout) salesapi.PayoutSummary {
+	return salesapi.PayoutSummary{PayoutHeader: p.PayoutHeader, Partners: len(p.Items), Total: p.Total().Strings()}
 }
 
 // Describe converts p to its API form.
-func Describe(p *statements.Payout, payees map[string]api.Payee) api.Payout {
-	v := api.Payout{PayoutSummary: Summarize(p), Items: make([]api.PayoutItem, len(p.Items))}
+func Describe(p *statements.Payout, payees map[string]salesapi.Payee) salesapi.Payout {
+	v := salesapi.Payout{PayoutSummary: Summarize(p), Items: make([]salesapi.PayoutItem, len(p.Items))}
 	for i, it := range p.Items {
-		v.Items[i] = api.PayoutItem{Partner: it.Partner, Amount: it.Amount}
+		v.Items[i] = salesapi.PayoutItem{Partner: it.Partner, Amount: it.Amount}
 		if payee := payees[it.Partner]; payee.Method == p.Service && payee.SetAt.Equal(it.DetailsAt) {
 			payee.Changed = it.DetailsChanged
 			v.Items[i].Payee = &payee

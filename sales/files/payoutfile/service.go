@@ -14,9 +14,10 @@ import (
 	"slices"
 	"strings"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
 	"turnout/sales/state/statements"
 )
@@ -37,7 +38,7 @@ type Service struct {
 
 // A transfer is a row of a file.
 type transfer struct {
-	*api.Payee
+	*salesapi.Payee
 	payout, partner, amount, currency string
 }
 
@@ -89,7 +90,7 @@ func (s *Service) decimals(currency string) int32 {
 
 // Write writes the file for one currency of p. It returns a problem and writes nothing if p has no such file, isn't
 // pending, or has a partner whose payout details are no longer those that were exported.
-func Write(w io.Writer, p *api.Payout, currency string, decimalComma bool) error {
+func Write(w io.Writer, p *salesapi.Payout, currency string, decimalComma bool) error {
 	s := Services[p.Service]
 	switch {
 	case p.Status != statements.PayoutPending:
@@ -125,4 +126,4 @@ func Write(w io.Writer, p *api.Payout, currency string, decimalComma bool) error
 }
 
 // Name returns the name of the file for one currency of p, without an extension.
-func Name(p *api.Payout, currency string) string { return p.Service + "-" + p.ID + "-" + currency }
+func Name(p *salesapi.Payout, currency string) string { return p.Service + "-" + p.ID + "-" + currency }

@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/api"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/node/config"
 	"turnout/scripts/freeport"

@@ -72,3 +72,24 @@ type SettingsChange struct {
 	Cleared  []string            `json:"cleared,omitempty"`
 	Unknown  bool                `json:"outcome_unknown,omitempty"` // the change may or may not have happened
 }
+
+// TableColumns reports how the columns of a table were read. It is empty for other files.
+type TableColumns struct {
+	Columns        []TableColumn `json:"columns,omitempty"` // the columns that were used, in file order
+	SkippedColumns []string      `json:"skipped_columns,omitempty"`
+}
+
+// A TableColumn is a column of a table and the field that it was read as.
+type TableColumn struct {
+	Name  string `json:"name"`
+	Field string `json:"field"`
+}
+
+// AddColumn records that the named column was read as field, or skipped if field is empty.
+func (t *TableColumns) AddColumn(name, field string) {
+	if field == "" {
+		t.SkippedColumns = append(t.SkippedColumns, Clip(name))
+	} else {
+		t.Columns = append(t.Columns, TableColumn{Clip(name), field})
+	}
+}

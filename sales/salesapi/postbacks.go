@@ -1,9 +1,10 @@
-package api
+package salesapi
 
 import (
 	"errors"
 	"time"
 
+	"turnout/api"
 	"turnout/sales/state/partners"
 )
 
@@ -22,7 +23,7 @@ type PostbackRecord struct {
 	Parameter string `json:"parameter"`
 	Reason    string `json:"reason"` // why the postback was refused
 
-	Link *LinkName `json:"link"` // clicked link; nil if unknown or deleted
+	Link *api.LinkName `json:"link"` // clicked link; nil if unknown or deleted
 
 	ClickID  string `json:"click_id"`
 	TxID     string `json:"txid"`

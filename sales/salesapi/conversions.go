@@ -1,8 +1,9 @@
-package api
+package salesapi
 
 import (
 	"time"
 
+	"turnout/api"
 	"turnout/internal/money"
 	"turnout/raftstore/link"
 	"turnout/sales/state/commission"
@@ -98,7 +99,7 @@ type ConversionTotals struct {
 	Revenue        map[string]string `json:"revenue"`         // of leads and sales
 	PendingRevenue map[string]string `json:"pending_revenue"` // the part of Revenue that comes from leads
 	Commission     map[string]string `json:"commission"`
-	Converted      Converted         `json:"converted,omitzero"`
+	Converted      api.Converted     `json:"converted,omitzero"`
 }
 
 // A ManualConversion is a version of a conversion that a person enters by hand.

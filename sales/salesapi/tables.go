@@ -1,9 +1,10 @@
-package api
+package salesapi
 
 import (
 	"slices"
 	"time"
 
+	"turnout/api"
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/sales/state/costs"
@@ -34,27 +35,6 @@ type TableMapping struct {
 
 // StatusIgnore is the value in [TableMapping.Statuses] for rows that are not imported.
 const StatusIgnore = "ignore"
-
-// TableColumns reports how the columns of a table were read. It is empty for other files.
-type TableColumns struct {
-	Columns        []TableColumn `json:"columns,omitempty"` // the columns that were used, in file order
-	SkippedColumns []string      `json:"skipped_columns,omitempty"`
-}
-
-// A TableColumn is a column of a table and the field that it was read as.
-type TableColumn struct {
-	Name  string `json:"name"`
-	Field string `json:"field"`
-}
-
-// AddColumn records that the named column was read as field, or skipped if field is empty.
-func (t *TableColumns) AddColumn(name, field string) {
-	if field == "" {
-		t.SkippedColumns = append(t.SkippedColumns, Clip(name))
-	} else {
-		t.Columns = append(t.Columns, TableColumn{Clip(name), field})
-	}
-}
 
 // A TableTotal is the sum of the readable rows of a file that have the same currency and status.
 type TableTotal struct {
@@ -110,15 +90,15 @@ const (
 // A TableImportResult counts the results of the rows in a file. It is the response to POST
 // /v1/import/conversions.
 type TableImportResult struct {
-	Booked     int         `json:"booked"`
-	Changed    int         `json:"changed"`
-	Duplicates int         `json:"duplicates"`
-	Ignored    int         `json:"ignored"`
-	Rejected   int         `json:"rejected"`
-	Errors     []LineError `json:"errors"` // first MaxListed rejected lines
-	Notices    []Notice    `json:"notices"`
+	Booked     int             `json:"booked"`
+	Changed    int             `json:"changed"`
+	Duplicates int             `json:"duplicates"`
+	Ignored    int             `json:"ignored"`
+	Rejected   int             `json:"rejected"`
+	Errors     []api.LineError `json:"errors"` // first MaxListed rejected lines
+	Notices    []api.Notice    `json:"notices"`
 
-	TableColumns
+	api.TableColumns
 	Totals []TableTotal `json:"totals,omitempty"`
 
 	// Change is the ID of the import in the history. It is empty if nothing was recorded.
@@ -142,9 +122,9 @@ func (r *TableImportResult) Count(outcome RowResult, n int) {
 // Reject counts a rejected row. Errors stays sorted by line, whatever the order of the calls.
 func (r *TableImportResult) Reject(line int, err error) {
 	r.Rejected++
-	at, _ := slices.BinarySearchFunc(r.Errors, line+1, func(e LineError, line int) int { return e.Line - line })
-	if at < MaxListed {
-		r.Errors = slices.Insert(r.Errors[:min(len(r.Errors), MaxListed-1)], at, LineError{Line: line, Error: err.Error(), Advice: advice.Of(err)})
+	at, _ := slices.BinarySearchFunc(r.Errors, line+1, func(e api.LineError, line int) int { return e.Line - line })
+	if at < api.MaxListed {
+		r.Errors = slices.Insert(r.Errors[:min(len(r.Errors), api.MaxListed-1)], at, api.LineError{Line: line, Error: err.Error(), Advice: advice.Of(err)})
 	}
 }
 
@@ -155,10 +135,10 @@ func (r *TableImportResult) Note(line int, text string) { r.note(line, text, nil
 func (r *TableImportResult) Advise(line int, m *advice.Message) { r.note(line, m.Error(), &m.Advice) }
 
 func (r *TableImportResult) note(line int, text string, a *advice.Advice) {
-	if i := slices.IndexFunc(r.Notices, func(n Notice) bool { return n.Notice == text }); i >= 0 {
+	if i := slices.IndexFunc(r.Notices, func(n api.Notice) bool { return n.Notice == text }); i >= 0 {
 		r.Notices[i].Times++
-	} else if len(r.Notices) < MaxListed {
-		r.Notices = append(r.Notices, Notice{Line: line, Notice: text, Times: 1, Advice: a})
+	} else if len(r.Notices) < api.MaxListed {
+		r.Notices = append(r.Notices, api.Notice{Line: line, Notice: text, Times: 1, Advice: a})
 	}
 }
 

@@ -1,6 +1,7 @@
-package api
+package salesapi
 
 import (
+	"turnout/api"
 	"turnout/sales/state/commission"
 	"turnout/sales/state/partners"
 )
@@ -13,14 +14,14 @@ type PartnerImportResult struct {
 	Rejected  int `json:"rejected"`
 
 	Partners []ImportedPartner `json:"partners"` // the valid rows
-	Errors   []LineError       `json:"errors"`   // the rejected rows
-	Notices  []Notice          `json:"notices"`
+	Errors   []api.LineError   `json:"errors"`   // the rejected rows
+	Notices  []api.Notice      `json:"notices"`
 
 	// GivesLinks lists the existing links that partners gain.
-	GivesLinks []GivenLinks `json:"gives_links,omitempty"`
+	GivesLinks []api.GivenLinks `json:"gives_links,omitempty"`
 
 	Header []string `json:"header"` // names of all columns
-	TableColumns
+	api.TableColumns
 }
 
 // An ImportedPartner is a valid row of a table of partners.

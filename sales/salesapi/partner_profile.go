@@ -1,4 +1,4 @@
-package api
+package salesapi
 
 import (
 	"turnout/sales/state/commission"
