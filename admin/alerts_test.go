@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/clicklog/stats"
 )
@@ -41,7 +40,7 @@ func fakeRecentClicks(context.Context) (*stats.Recent, error) {
 }
 
 func TestAlertsAboutClicksNeedTheirScope(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.Cluster = func() api.Cluster { return api.Cluster{Alerts: fakeAlerts{}.List(t.Context()).Alerts} }
 	})
 	for _, path := range []string{"/v1/alerts", "/v1/cluster"} {
@@ -58,7 +57,7 @@ func TestAlertsAboutClicksNeedTheirScope(t *testing.T) {
 func TestTopLinksOmitDeletedLinks(t *testing.T) {
 	a := newTestServer(t)
 	l := a.addLink("a", "https://e.com/")
-	got, err := a.server.TopLinks(t.Context(), 10)
+	got, err := a.areas.Clicks.TopLinks(t.Context(), 10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +76,7 @@ func TestIncompleteTopLinksAreMarked(t *testing.T) {
 		"node a has not counted its latest clicks yet":                                  {Behind: true},
 		"node a did not respond, so its clicks are missing":                             nil,
 	} {
-		a := newTestServer(t, func(o *admin.Options) {
+		a := newTestServer(t, func(o *options) {
 			o.RecentClicks = func(context.Context) (*stats.Recent, error) {
 				if recent == nil {
 					return nil, errors.New("stats are stopped")
@@ -95,7 +94,7 @@ func TestIncompleteTopLinksAreMarked(t *testing.T) {
 
 func TestBackgroundJobsReadHourlyStatsByNumber(t *testing.T) {
 	var got stats.Query
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		read := o.Stats
 		o.Stats = func(ctx context.Context, q stats.Query) (*stats.Result, error) {
 			got = q
@@ -104,7 +103,7 @@ func TestBackgroundJobsReadHourlyStatsByNumber(t *testing.T) {
 	})
 	a.addLink("any", "https://e.com/other")
 	l, since := a.addLink("a", "https://e.com/"), testTime.Add(-48*time.Hour).Truncate(time.Hour)
-	if _, err := a.server.HourlyStats(t.Context(), l.Number, since); err != nil {
+	if _, err := a.areas.Clicks.HourlyStats(t.Context(), l.Number, since); err != nil {
 		t.Fatal(err)
 	}
 	if got.Number != l.Number || got.Step != stats.Hourly || !got.Since.Equal(since) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"regexp"
-	"slices"
 	"strings"
 
 	"turnout/admin/session"
@@ -13,32 +12,32 @@ import (
 	"turnout/raftstore"
 )
 
-// identify returns the caller of r. For a forwarded request, the caller is the client of the
+// Identify returns the caller of r. For a forwarded request, the caller is the client of the
 // forwarding node. The client's token is looked up again, because the forwarding node may not know
 // yet that the token was deleted. If the token is missing here, it may just have been created, so
-// identify catches up with the leader and retries.
-func (s *Server) identify(r *request) (principal, error) {
-	if !r.forwarded {
-		return s.authenticate(r.Request, asBearer)
+// Identify catches up with the leader and retries.
+func (a *AccessAPI) Identify(r *Request) (Caller, error) {
+	if !r.Forwarded {
+		return a.authenticate(r.Request, asBearer)
 	}
 	by, err := forwardedCaller(r.Header)
 	if err != nil {
 		return by, err
 	}
-	t, lookupErr := s.lookupToken(by)
-	if lookupErr != nil && s.syncWithLeader(r.Context()) {
-		t, lookupErr = s.lookupToken(by)
+	t, lookupErr := a.lookupToken(by)
+	if lookupErr != nil && a.Router.SyncWithLeader(r.Context()) {
+		t, lookupErr = a.lookupToken(by)
 	}
-	by.binding = t.Links.Resolve(s.opts.Partners)
+	by.Binding = t.Links.Resolve(a.Partners)
 	return by, lookupErr
 }
 
 // forwardedCaller returns the caller that the forwarding node has put in the headers.
-func forwardedCaller(h http.Header) (principal, error) {
-	by, ok := parsePrincipal(h.Get(principalHeader))
-	by.forwardedBy, by.owner = h.Get(forwardedHeader), session.Owner(h.Get(ownerHeader))
-	if !ok || by.forwardedBy == "" {
-		return principal{}, api.NewProblem(api.KindUnauthorized, "a call between nodes needs the headers %s and %s, which name the caller and the forwarding node", principalHeader, forwardedHeader)
+func forwardedCaller(h http.Header) (Caller, error) {
+	by, ok := ParseCaller(h.Get(CallerHeader))
+	by.ForwardedBy, by.Owner = h.Get(ForwardedHeader), session.Owner(h.Get(OwnerHeader))
+	if !ok || by.ForwardedBy == "" {
+		return Caller{}, api.NewProblem(api.KindUnauthorized, "a call between nodes needs the headers %s and %s, which name the caller and the forwarding node", CallerHeader, ForwardedHeader)
 	}
 	return by, nil
 }
@@ -54,56 +53,56 @@ const (
 
 // authenticate returns the caller identified by r's bearer token or session cookie. If there is no
 // valid token, it records the failure and returns a problem. how applies to the Authorization header.
-func (s *Server) authenticate(r *http.Request, how presentation) (principal, error) {
+func (a *AccessAPI) authenticate(r *http.Request, how presentation) (Caller, error) {
 	header := r.Header.Get("Authorization")
 	inConsole := header == ""
 	if inConsole {
 		how = asCookie
 		var err error
 		if header, err = cookieAuthorization(r); err != nil {
-			s.recordAuthFailure(r, "foreign")
-			return principal{}, err
+			a.recordAuthFailure(r, "foreign")
+			return Caller{}, err
 		}
 	}
-	if onPartnerPage(r) {
-		return s.authenticatePartner(r, header)
+	if OnPartnerPage(r) {
+		return a.authenticatePartner(r, header)
 	}
 	if header == "" {
-		s.recordAuthFailure(r, "missing")
-		return principal{}, api.NewProblem(api.KindUnauthorized, "the Authorization header is missing, want: Bearer <token>")
+		a.recordAuthFailure(r, "missing")
+		return Caller{}, api.NewProblem(api.KindUnauthorized, "the Authorization header is missing, want: Bearer <token>")
 	}
 	scheme, token, _ := strings.Cut(header, " ")
 	token = strings.TrimSpace(token)
-	if inConsole && strings.HasPrefix(token, sso.CookiePrefix) && !s.isAdminToken(r, token) {
-		return s.authenticateSession(r, token)
+	if inConsole && strings.HasPrefix(token, sso.CookiePrefix) && !a.isAdminToken(r, token) {
+		return a.authenticateSession(r, token)
 	}
-	by, reason := principal{}, "malformed"
+	by, reason := Caller{}, "malformed"
 	if strings.EqualFold(scheme, "Bearer") {
-		by, reason = s.verifyToken(r, token, how)
+		by, reason = a.verifyToken(r, token, how)
 	}
 	if reason == "" {
-		by.console = inConsole
+		by.Console = inConsole
 		return by, nil
 	}
 	// Only failures are throttled. Valid tokens are too long to guess, so accepting them during an
 	// attack is safe, and an attacker cannot lock out the operators.
-	wait := s.throttle.add(clientNetwork(r), s.opts.Now())
-	if wait == 0 && reason == "unknown" && s.refreshTokens(r.Context(), token) {
-		if by, reason = s.verifyToken(r, token, how); reason == "" {
-			s.throttle.refund(clientNetwork(r))
-			by.console = inConsole
+	wait := a.throttle.add(ClientNetwork(r), a.Router.Now())
+	if wait == 0 && reason == "unknown" && a.refreshTokens(r.Context(), token) {
+		if by, reason = a.verifyToken(r, token, how); reason == "" {
+			a.throttle.refund(ClientNetwork(r))
+			by.Console = inConsole
 			return by, nil
 		}
 	}
-	s.recordAuthFailure(r, reason)
+	a.recordAuthFailure(r, reason)
 	if wait > 0 {
 		return by, api.NewProblem(api.KindTooManyFailures, "at most %d failed attempts per minute and address", failuresPerMinute).Retry(wait)
 	}
-	if onPublicConsole(r) {
+	if OnPublicConsole(r) {
 		return by, api.NewProblem(api.KindUnauthorized, "this address accepts only people who have signed in with a valid link or invitation; tokens work on the admin port")
 	}
 	if reason == "unknown" && adminTokenPattern.MatchString(token) {
-		return by, api.NewProblem(api.KindUnauthorized, "the token is the admin.token of another node, or an old one of this node %s: each is valid on its own node only", s.opts.NodeID)
+		return by, api.NewProblem(api.KindUnauthorized, "the token is the admin.token of another node, or an old one of this node %s: each is valid on its own node only", a.Router.NodeID)
 	}
 	return by, api.NewProblem(api.KindUnauthorized, "the token is %s", reason)
 }
@@ -111,44 +110,44 @@ func (s *Server) authenticate(r *http.Request, how presentation) (principal, err
 // authenticatePartner is the part of authenticate for the public partner page. It accepts only tokens
 // that are bound to a partner. All other tokens are treated alike, whether or not they are valid
 // elsewhere, so that the page can't be used to test them.
-func (s *Server) authenticatePartner(r *http.Request, authorization string) (principal, error) {
+func (a *AccessAPI) authenticatePartner(r *http.Request, authorization string) (Caller, error) {
 	refusal := api.NewProblem(api.KindUnauthorized, "this invitation is not valid, or no longer; ask your contact for a new link")
 	if authorization == "" {
-		return principal{}, refusal
+		return Caller{}, refusal
 	}
 	scheme, token, _ := strings.Cut(authorization, " ")
-	verify := func() (principal, bool) {
-		t, reason := api.FindToken(s.opts.Store, strings.TrimSpace(token), s.opts.Now())
-		if _, exists := s.opts.Partners.Partners()[t.Links.PartnerName()]; reason != "" || !exists || !strings.EqualFold(scheme, "Bearer") {
-			return principal{}, false
+	verify := func() (Caller, bool) {
+		t, reason := api.FindToken(a.Store, strings.TrimSpace(token), a.Router.Now())
+		if _, exists := a.Partners.Partners()[t.Links.PartnerName()]; reason != "" || !exists || !strings.EqualFold(scheme, "Bearer") {
+			return Caller{}, false
 		}
-		return s.useToken(t), true
+		return a.useToken(t), true
 	}
 	if by, ok := verify(); ok {
 		return by, nil
 	}
-	wait := s.throttle.add(clientNetwork(r), s.opts.Now())
+	wait := a.throttle.add(ClientNetwork(r), a.Router.Now())
 	// An invitation may be opened before this node knows it. Only signing in waits for the leader.
-	if wait == 0 && r.Method == http.MethodPost && s.syncWithLeader(r.Context()) {
+	if wait == 0 && r.Method == http.MethodPost && a.Router.SyncWithLeader(r.Context()) {
 		if by, ok := verify(); ok {
-			s.throttle.refund(clientNetwork(r))
+			a.throttle.refund(ClientNetwork(r))
 			return by, nil
 		}
 	}
-	s.recordAuthFailure(r, "unknown")
+	a.recordAuthFailure(r, "unknown")
 	if wait > 0 {
 		refusal = api.NewProblem(api.KindTooManyFailures, "at most %d failed attempts per minute and address", failuresPerMinute).Retry(wait)
 	}
-	return principal{}, refusal
+	return Caller{}, refusal
 }
 
 // refreshTokens updates the source of an unknown token, which may have just been created through
 // another node or written to a file. It reports whether the token should be verified again.
-func (s *Server) refreshTokens(ctx context.Context, token string) bool {
+func (a *AccessAPI) refreshTokens(ctx context.Context, token string) bool {
 	if strings.HasPrefix(token, api.TokenPrefix+"_") {
-		return s.syncWithLeader(ctx)
+		return a.Router.SyncWithLeader(ctx)
 	}
-	s.opts.AdminTokens.Refresh()
+	a.AdminTokens.Refresh()
 	return true
 }
 
@@ -157,20 +156,12 @@ var adminTokenPattern = regexp.MustCompile(`^[A-Z2-7]{52}$`)
 
 // recordAuthFailure counts a request without a valid token. It logs at most one such request per
 // failureLogInterval.
-func (s *Server) recordAuthFailure(r *http.Request, reason string) {
-	s.metrics.authFailures.WithLabelValues(reason).Inc()
-	if unlogged, ok := s.throttle.shouldLog(s.opts.Now()); ok {
-		s.opts.Logger.Warn("admin call rejected: no valid token", "token", reason, "client", r.RemoteAddr,
+func (a *AccessAPI) recordAuthFailure(r *http.Request, reason string) {
+	a.Router.CountAuthFailure(reason)
+	if unlogged, ok := a.throttle.shouldLog(a.Router.Now()); ok {
+		a.Router.Logger.Warn("admin call rejected: no valid token", "token", reason, "client", r.RemoteAddr,
 			"method", api.Clip(r.Method), "path", api.Clip(r.URL.EscapedPath()), "unlogged_before", unlogged)
 	}
-}
-
-// syncWithLeader waits until this node has applied all committed writes, and reports whether it
-// succeeded within writeTimeout.
-func (s *Server) syncWithLeader(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
-	defer cancel()
-	return s.opts.Store.Linearize(ctx) == nil
 }
 
 // verifyToken returns the principal for a plaintext token. If the token is invalid, reason is
@@ -178,180 +169,108 @@ func (s *Server) syncWithLeader(ctx context.Context) bool {
 //
 // The public console accepts only sessions, and the links and invitations that start them. It treats all other
 // tokens as unknown, so that it can't be used to test them.
-func (s *Server) verifyToken(r *http.Request, token string, how presentation) (by principal, reason string) {
-	if s.isAdminToken(r, token) {
-		return principal{id: rootID, scopes: adminOnly, adminToken: token, owner: session.AdminOwner(s.opts.NodeID, token)}, ""
+func (a *AccessAPI) verifyToken(r *http.Request, token string, how presentation) (by Caller, reason string) {
+	if a.isAdminToken(r, token) {
+		return Caller{ID: RootID, Scopes: Admin.Scopes, AdminToken: token, Owner: session.AdminOwner(a.Router.NodeID, token)}, ""
 	}
-	if t, reason := api.FindToken(s.opts.Store, token, s.opts.Now()); reason == "" && (how == toSignIn || !onPublicConsole(r)) {
-		by = s.useToken(t)
+	if t, reason := api.FindToken(a.Store, token, a.Router.Now()); reason == "" && (how == toSignIn || !OnPublicConsole(r)) {
+		by = a.useToken(t)
 	} else if reason == "expired" {
-		return principal{}, reason
+		return Caller{}, reason
 	} else if how != asBearer {
-		by = s.verifySession(r.Context(), token, how == toSignIn)
+		by = a.verifySession(r.Context(), token, how == toSignIn)
 	}
-	if by.id == "" || onPublicConsole(r) && by.partner() != "" {
-		return principal{}, "unknown"
+	if by.ID == "" || OnPublicConsole(r) && by.Partner() != "" {
+		return Caller{}, "unknown"
 	}
 	return by, ""
 }
 
-func (s *Server) isAdminToken(r *http.Request, token string) bool {
-	return !onPublicConsole(r) && s.opts.AdminTokens.Contains(token)
+func (a *AccessAPI) isAdminToken(r *http.Request, token string) bool {
+	return !OnPublicConsole(r) && a.AdminTokens.Contains(token)
 }
 
 // verifySession returns the principal for the secret of a session, or of a sign-in link if isLink is true. It
 // returns the zero principal if the secret is invalid.
-func (s *Server) verifySession(ctx context.Context, secret string, isLink bool) principal {
-	v, ok := s.opts.Sessions.Open(ctx, secret)
+func (a *AccessAPI) verifySession(ctx context.Context, secret string, isLink bool) Caller {
+	v, ok := a.Sessions.Open(ctx, secret)
 	if !ok || v.IsLink != isLink {
-		return principal{}
+		return Caller{}
 	}
-	by := principal{id: rootID, scopes: adminOnly}
+	by := Caller{ID: RootID, Scopes: Admin.Scopes}
 	if !v.Owner.IsAdmin() {
-		t, err := s.lookupToken(principal{id: string(v.Owner)})
+		t, err := a.lookupToken(Caller{ID: string(v.Owner)})
 		if err != nil {
-			return principal{}
+			return Caller{}
 		}
-		by = s.useToken(t)
+		by = a.useToken(t)
 	}
-	by.owner, by.sessionID = v.Owner, v.ID
+	by.Owner, by.SessionID = v.Owner, v.ID
 	return by
 }
 
 // useToken records the use of a valid stored token, and returns its principal.
-func (s *Server) useToken(t raftstore.Token) (by principal) {
-	s.opts.TokenUse.Set(t.ID, s.opts.Now())
-	by.id = t.ID
-	by.owner = session.Owner(t.ID)
-	by.binding = t.Links.Resolve(s.opts.Partners)
+func (a *AccessAPI) useToken(t raftstore.Token) (by Caller) {
+	a.TokenUse.Set(t.ID, a.Router.Now())
+	by.ID = t.ID
+	by.Owner = session.Owner(t.ID)
+	by.Binding = t.Links.Resolve(a.Partners)
 	for _, v := range t.Scopes {
-		by.scopes = append(by.scopes, api.Scope(v))
+		by.Scopes = append(by.Scopes, api.Scope(v))
 	}
 	return by
 }
 
-// recheckToken returns an error if p's token has expired or been deleted since the request began.
-func (s *Server) recheckToken(p principal) error {
-	_, err := s.lookupToken(p)
+// Recheck returns an error if p's token has expired or been deleted since the request began.
+func (a *AccessAPI) Recheck(p Caller) error {
+	_, err := a.lookupToken(p)
 	return err
 }
 
 // lookupToken returns p's stored token, or a problem if the token has expired or been deleted. A
 // node's admin token and a person's session are not stored, so lookupToken returns the zero Token
 // for them.
-func (s *Server) lookupToken(p principal) (t raftstore.Token, err error) {
-	if p.session != nil {
-		return t, s.recheckSession(p)
+func (a *AccessAPI) lookupToken(p Caller) (t raftstore.Token, err error) {
+	if p.Session != nil {
+		return t, a.recheckSession(p)
 	}
-	if p.sessionID != "" && !s.opts.Sessions.Valid(p.sessionID) {
+	if p.SessionID != "" && !a.Sessions.Valid(p.SessionID) {
 		return t, api.NewProblem(api.KindUnauthorized, "the session has ended")
 	}
-	if p.id == rootID {
-		if p.adminToken != "" && !s.opts.AdminTokens.Contains(p.adminToken) {
+	if p.ID == RootID {
+		if p.AdminToken != "" && !a.AdminTokens.Contains(p.AdminToken) {
 			return t, api.NewProblem(api.KindUnauthorized, "the admin token has been replaced")
 		}
 		return t, nil
 	}
-	t, ok := s.opts.Store.TokenByID(p.id)
-	if !ok || !t.ExpiresAt.IsZero() && !s.opts.Now().Before(t.ExpiresAt) {
+	t, ok := a.Store.TokenByID(p.ID)
+	if !ok || !t.ExpiresAt.IsZero() && !a.Router.Now().Before(t.ExpiresAt) {
 		return t, api.NewProblem(api.KindUnauthorized, "the token has been deleted or has expired")
 	}
 	return t, nil
 }
 
-// authorize returns a problem if p lacks the scope for route t. It also returns a problem if p's
+// Authorize returns a problem if p lacks the scope for route t. It also returns a problem if p's
 // token is bound to certain links or to a partner, and t does not accept such tokens.
-func (s *Server) authorize(t *route, p principal) error {
-	scopes := t.scopes
-	if p.partner() != "" {
-		if err := s.authorizePartner(t, p); err != nil {
-			s.metrics.authFailures.WithLabelValues("scope").Inc()
+func (a *AccessAPI) Authorize(t *Route, p Caller) error {
+	need := t.Needs
+	if p.Partner() != "" {
+		if err := a.authorizePartner(t, p); err != nil {
+			a.Router.CountAuthFailure("scope")
 			return err
 		}
-		scopes = t.partnerScopes
+		need = t.PartnerNeeds
 	}
-	if p.hasAnyScope(scopes) {
-		if p.binding.Empty() || t.allowBound || p.partner() != "" {
+	if p.Meets(need) {
+		if p.Binding.Empty() || t.Bound || p.Partner() != "" {
 			return nil
 		}
-		s.metrics.authFailures.WithLabelValues("scope").Inc()
+		a.Router.CountAuthFailure("scope")
 		return api.NewProblem(api.KindForbidden, "the token is bound to tags or domains, and this call isn't limited to their links")
 	}
-	s.metrics.authFailures.WithLabelValues("scope").Inc()
-	want := toStrings(scopes)
-	problem := api.NewProblem(api.KindForbidden, "this needs a token with the scope %s, yours has %s", strings.Join(want, " or "), api.OneOf(toStrings(p.scopes)))
+	a.Router.CountAuthFailure("scope")
+	want := ToStrings(need.Scopes)
+	problem := api.NewProblem(api.KindForbidden, "this needs a token with the scope %s, yours has %s", strings.Join(want, " or "), api.OneOf(ToStrings(p.Scopes)))
 	problem.Scopes = want
 	return problem
-}
-
-// rootID is the principal ID of a node's admin tokens. It cannot collide with the ID of a stored
-// token.
-const rootID = "root"
-
-// A principal is the authenticated caller of a request.
-type principal struct {
-	id          string // token ID, rootID, or personPrefix and a person's account
-	scopes      []api.Scope
-	forwardedBy string // ID of the forwarding node; empty for a direct request
-
-	binding *raftstore.LinkBinding // restricts the visible links; nil if unrestricted
-
-	console bool // authenticated by the console's session cookie
-
-	adminToken string       // the admin token that a direct request presented, if any
-	session    *sso.Session // nil unless the caller has used single sign-on
-
-	owner     session.Owner // whose sessions are the caller's own; empty after single sign-on
-	sessionID string        // the session or sign-in link that a direct request presented, if any
-}
-
-// partner returns the name of the partner that p's token is bound to, or "" if there is none.
-func (p principal) partner() string { return p.binding.PartnerName() }
-
-// String encodes p's ID and scopes for a forwarded request. See parsePrincipal.
-func (p principal) String() string {
-	id := p.id
-	if p.session != nil {
-		id = personPrefix + p.session.Encode()
-	}
-	return strings.Join(append([]string{id}, toStrings(p.scopes)...), " ")
-}
-
-// parsePrincipal parses the result of [principal.String]. Scopes that this version does not know
-// are accepted, but grant nothing.
-func parsePrincipal(text string) (p principal, ok bool) {
-	fields := strings.Split(text, " ")
-	if len(fields) < 2 || slices.Contains(fields, "") {
-		return principal{}, false
-	}
-	p.id = fields[0]
-	if encoded, isPerson := strings.CutPrefix(p.id, personPrefix); isPerson {
-		if p.session, ok = sso.Decode(encoded); !ok {
-			return principal{}, false
-		}
-		p.id = personPrefix + p.session.Account()
-	}
-	for _, v := range fields[1:] {
-		p.scopes = append(p.scopes, api.Scope(v))
-	}
-	return p, true
-}
-
-// hasAnyScope reports whether p has at least one of the scopes in want. It returns true if want is
-// empty.
-func (p principal) hasAnyScope(want []api.Scope) bool {
-	if len(want) == 0 {
-		return true
-	}
-	return slices.ContainsFunc(want, func(w api.Scope) bool {
-		return slices.ContainsFunc(p.scopes, func(s api.Scope) bool { return s.Grants(w) })
-	})
-}
-
-func toStrings[T ~string](list []T) []string {
-	out := make([]string, len(list))
-	for i, v := range list {
-		out[i] = string(v)
-	}
-	return out
 }

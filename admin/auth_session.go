@@ -9,9 +9,9 @@ import (
 
 	"turnout/admin/session"
 	"turnout/api"
-	"turnout/raftstore"
 	"turnout/raftstore/module"
 	"turnout/sales/salesapi"
+	"turnout/sales/state/stores"
 )
 
 // sessionCookie is the name of the cookie that holds a console user's token or session. It is HttpOnly
@@ -23,9 +23,6 @@ const partnerSessionLifetime = 90 * 24 * time.Hour
 
 // maxCookieAge is the longest time, in seconds, for which browsers keep a cookie. The nodes decide when a session ends.
 const maxCookieAge = 400 * 24 * 60 * 60
-
-// consoleHeader marks a forwarded request that was made from the console.
-const consoleHeader = "Turnout-Console"
 
 // crossOrigin detects cross-site request forgery against a signed-in user.
 var crossOrigin = http.NewCrossOriginProtection()
@@ -83,42 +80,42 @@ type signInRequest struct {
 
 // signIn verifies a token or sign-in link, and sets the session cookie. On the admin port, the cookie holds the
 // token itself if no session can be started, so that people can sign in to a cluster that has no leader.
-func (s *Server) signIn(w *response, r *request) error {
-	if r.forwarded {
-		return s.startForwardedSession(w, r)
+func (a *AccessAPI) signIn(w *Response, r *Request) error {
+	if r.Forwarded {
+		return a.startForwardedSession(w, r)
 	}
 	if err := crossOrigin.Check(r.Request); err != nil {
 		return api.NewProblem(api.KindForbidden, "a page of another origin made this call")
 	}
 	var in signInRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	r.Header.Set("Authorization", "Bearer "+in.Token)
-	by, err := s.authenticate(r.Request, toSignIn)
+	by, err := a.authenticate(r.Request, toSignIn)
 	if err != nil {
 		return err
 	}
-	r.caller = by
+	r.Caller = by
 	// Merely signing in must not end the time in which an upgrade can be rolled back.
-	wanted := in.Remember && !onPartnerPage(r.Request) && s.opts.Store.LevelInUse() >= module.LevelCredit
-	if needed := by.sessionID != "" || onPublicConsole(r.Request); needed || wanted {
-		if secret, err := s.startSession(w, r, in.Token); err == nil {
-			s.endCookieSession(r)
-			s.setLastingCookie(w, r, secret)
-			return s.describeCaller(w, r)
+	wanted := in.Remember && !OnPartnerPage(r.Request) && a.Store.LevelInUse() >= module.LevelCredit
+	if needed := by.SessionID != "" || OnPublicConsole(r.Request); needed || wanted {
+		if secret, err := a.startSession(w, r, in.Token); err == nil {
+			a.endCookieSession(r)
+			a.setLastingCookie(w, r, secret)
+			return a.describeCaller(w, r)
 		} else if needed {
 			return err
 		}
 	}
-	c := s.sessionCookieFor(r, in.Token)
-	if t, ok := s.opts.Store.TokenByID(by.id); ok && !t.ExpiresAt.IsZero() {
+	c := a.sessionCookieFor(r, in.Token)
+	if t, ok := a.Store.TokenByID(by.ID); ok && !t.ExpiresAt.IsZero() {
 		c.Expires = t.ExpiresAt
-	} else if onPartnerPage(r.Request) {
-		c.Expires = s.opts.Now().Add(partnerSessionLifetime)
+	} else if OnPartnerPage(r.Request) {
+		c.Expires = a.Router.Now().Add(partnerSessionLifetime)
 	}
 	http.SetCookie(w, c)
-	return s.describeCaller(w, r)
+	return a.describeCaller(w, r)
 }
 
 // A startedSession is the leader's response to a forwarded sign-in.
@@ -128,23 +125,23 @@ type startedSession struct {
 }
 
 // startSession has the leader start a session for the caller, who has presented token, and returns its secret.
-func (s *Server) startSession(w *response, r *request, token string) (secret string, err error) {
-	leader, ok := s.opts.Store.Leader()
+func (a *AccessAPI) startSession(w *Response, r *Request, token string) (secret string, err error) {
+	leader, ok := a.Store.Leader()
 	if !ok {
 		return "", api.NewProblem(api.KindNoLeader, "no leader is known").Retry(time.Second)
 	}
 	var started startedSession
-	if leader.ID == s.opts.NodeID {
-		started, err = s.startLocalSession(r, r.caller)
+	if leader.ID == a.Router.NodeID {
+		started, err = a.startLocalSession(r, r.Caller)
 	} else {
-		started, err = s.requestSession(r, leader.ID, token)
+		started, err = a.requestSession(r, leader.ID, token)
 	}
-	w.raiseIndex(started.Index)
+	w.RaiseIndex(started.Index)
 	return started.Secret, err
 }
 
-func (s *Server) startLocalSession(r *request, by principal) (started startedSession, err error) {
-	started.Secret, started.Index, err = s.opts.Sessions.Start(by.owner, by.sessionID, r.UserAgent())
+func (a *AccessAPI) startLocalSession(r *Request, by Caller) (started startedSession, err error) {
+	started.Secret, started.Index, err = a.Sessions.Start(by.Owner, by.SessionID, r.UserAgent())
 	if errors.Is(err, session.ErrUsed) {
 		err = api.NewProblem(api.KindUnauthorized, "%v", err)
 	}
@@ -152,23 +149,22 @@ func (s *Server) startLocalSession(r *request, by principal) (started startedSes
 }
 
 // requestSession forwards a sign-in to the leader, and waits until this node has the new session.
-func (s *Server) requestSession(r *request, leader, token string) (started startedSession, err error) {
-	if r.caller.adminToken != "" {
+func (a *AccessAPI) requestSession(r *Request, leader, token string) (started startedSession, err error) {
+	if r.Caller.AdminToken != "" {
 		token = ""
 	}
-	r.forwardTo, r.raw = leader, api.Encode(signInRequest{Token: token})
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	res, err := s.roundTrip(ctx, r, nil)
+	res, err := a.Router.ForwardWithBody(ctx, r, leader, api.Encode(signInRequest{Token: token}))
 	switch {
 	case err != nil:
-		return started, s.forwardFailed(r, err)
-	case res.status == http.StatusUnauthorized:
+		return started, err
+	case res.Status == http.StatusUnauthorized:
 		return started, api.NewProblem(api.KindUnauthorized, "the link or token has been used, revoked or refused")
-	case res.status != http.StatusOK || json.Unmarshal(res.body, &started) != nil || started.Secret == "":
-		return started, api.NewProblem(api.KindNoLeader, "node %q could not start a session (status %d)", leader, res.status).Retry(time.Second)
+	case res.Status != http.StatusOK || json.Unmarshal(res.Body, &started) != nil || started.Secret == "":
+		return started, api.NewProblem(api.KindNoLeader, "node %q could not start a session (status %d)", leader, res.Status).Retry(time.Second)
 	}
-	if s.opts.Store.WaitApplied(ctx, started.Index) != nil {
+	if a.Store.WaitApplied(ctx, started.Index) != nil {
 		started.Index = 0 // The link is used up, so go on. The first use of the session catches up.
 	}
 	return started, nil
@@ -176,88 +172,98 @@ func (s *Server) requestSession(r *request, leader, token string) (started start
 
 // startForwardedSession serves requestSession on the leader. It verifies the token again, because a replica must
 // not be able to grant rights. An admin token can't be verified here, so only voters may vouch for one.
-func (s *Server) startForwardedSession(w *response, r *request) error {
+func (a *AccessAPI) startForwardedSession(w *Response, r *Request) error {
 	var in signInRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	by, err := forwardedCaller(r.Header)
 	if err != nil {
 		return err
 	}
-	if m, ok := s.opts.Store.Member(by.forwardedBy); !ok || m.Role != raftstore.Voter || in.Token != "" {
-		s.syncWithLeader(r.Context()) // A new leader may not have applied the token yet.
+	if !a.Router.IsVoter(by.ForwardedBy) || in.Token != "" {
+		a.Router.SyncWithLeader(r.Context()) // A new leader may not have applied the token yet.
 		var reason string
-		if by, reason = s.verifyToken(r.Request, in.Token, toSignIn); reason != "" {
+		if by, reason = a.verifyToken(r.Request, in.Token, toSignIn); reason != "" {
 			return api.NewProblem(api.KindUnauthorized, "the token is %s", reason)
 		}
 	}
-	started, err := s.startLocalSession(r, by)
+	started, err := a.startLocalSession(r, by)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, started)
+	return w.JSON(http.StatusOK, started)
 }
 
-func (s *Server) sessionCookieFor(r *request, value string) *http.Cookie {
-	return &http.Cookie{Name: sessionCookie, Value: url.PathEscape(value), Path: basePath(r.Request) + "/v1/", HttpOnly: true, Secure: s.usesHTTPS(r), SameSite: http.SameSiteStrictMode}
+func (a *AccessAPI) sessionCookieFor(r *Request, value string) *http.Cookie {
+	return &http.Cookie{Name: sessionCookie, Value: url.PathEscape(value), Path: BasePath(r.Request) + "/v1/", HttpOnly: true, Secure: a.usesHTTPS(r), SameSite: http.SameSiteStrictMode}
 }
 
-func (s *Server) setLastingCookie(w *response, r *request, secret string) {
-	c := s.sessionCookieFor(r, secret)
+func (a *AccessAPI) setLastingCookie(w *Response, r *Request, secret string) {
+	c := a.sessionCookieFor(r, secret)
 	c.MaxAge = maxCookieAge
 	http.SetCookie(w, c)
 }
 
-func (s *Server) getSession(w *response, r *request) error {
-	if c, err := r.Cookie(sessionCookie); err == nil && r.caller.sessionID != "" {
-		s.setLastingCookie(w, r, c.Value)
+func (a *AccessAPI) getSession(w *Response, r *Request) error {
+	if c, err := r.Cookie(sessionCookie); err == nil && r.Caller.SessionID != "" {
+		a.setLastingCookie(w, r, c.Value)
 	}
-	return s.describeCaller(w, r)
+	return a.describeCaller(w, r)
 }
 
-func (s *Server) describeCaller(w *response, r *request) error {
-	settings, _ := s.opts.Store.SettingsWithRevision()
-	it := sessionResponse{By: s.author(r).Name, Scopes: toStrings(r.caller.scopes), PublicURL: settings.PublicURL}
+func (a *AccessAPI) describeCaller(w *Response, r *Request) error {
+	settings, _ := a.Store.SettingsWithRevision()
+	it := sessionResponse{By: a.Router.Author(r).Name, Scopes: ToStrings(r.Caller.Scopes), PublicURL: settings.PublicURL}
 	it.ProgramName, it.ProgramPaymentTerms = settings.ProgramName, settings.ProgramPaymentTerms
-	it.CouponLinks = s.hasShopifyStore()
-	if r.caller.partner() == "" {
+	it.CouponLinks = a.hasShopifyStore()
+	if r.Caller.Partner() == "" {
 		it.ConsoleURL = settings.ConsoleURL()
 	}
-	if b := r.caller.binding; b != nil {
+	if b := r.Caller.Binding; b != nil {
 		it.Tags, it.Domains = b.Tags, b.Domains
 	}
-	if e, ok := s.opts.Partners.Partners()[r.caller.partner()]; ok {
+	if e, ok := a.Partners.Partners()[r.Caller.Partner()]; ok {
 		it.Partner = salesapi.ProfileOf(&e)
 	}
-	if session := r.caller.session; session != nil {
+	if session := r.Caller.Session; session != nil {
 		it.Person = &sessionPerson{Name: session.Name, Email: session.Email}
-		_, it.ExpiresAt, _ = s.opts.SSO.Check(session) // authenticate has handled the error
-	} else if t, ok := s.opts.Store.TokenByID(r.caller.id); ok {
+		_, it.ExpiresAt, _ = a.SSO.Check(session) // authenticate has handled the error
+	} else if t, ok := a.Store.TokenByID(r.Caller.ID); ok {
 		it.ExpiresAt = t.ExpiresAt
 	}
-	return w.json(http.StatusOK, it)
+	return w.JSON(http.StatusOK, it)
 }
 
 // endCookieSession ends the session in the request's cookie, if there is one.
-func (s *Server) endCookieSession(r *request) {
+func (a *AccessAPI) endCookieSession(r *Request) {
 	c, err := r.Cookie(sessionCookie)
-	if err != nil || onPartnerPage(r.Request) {
+	if err != nil || OnPartnerPage(r.Request) {
 		return
 	}
-	s.opts.SSO.SignOut(r.Context(), c.Value)
-	if v, ok := s.opts.Sessions.Open(r.Context(), c.Value); ok {
-		s.opts.Sessions.End(r.Context(), v.ID)
+	a.SSO.SignOut(r.Context(), c.Value)
+	if v, ok := a.Sessions.Open(r.Context(), c.Value); ok {
+		a.Sessions.End(r.Context(), v.ID)
 	}
 }
 
-func (s *Server) signOut(w *response, r *request) error {
+func (a *AccessAPI) signOut(w *Response, r *Request) error {
 	if _, err := cookieAuthorization(r.Request); err != nil {
 		return err
 	}
-	s.endCookieSession(r)
-	c := s.sessionCookieFor(r, "")
+	a.endCookieSession(r)
+	c := a.sessionCookieFor(r, "")
 	c.MaxAge = -1
 	http.SetCookie(w, c)
-	return w.empty(http.StatusNoContent)
+	return w.Empty(http.StatusNoContent)
+}
+
+// hasShopifyStore reports whether a Shopify store is connected.
+func (a *AccessAPI) hasShopifyStore() bool {
+	for _, store := range a.Stores.Stores() {
+		if store.Value.Kind == stores.Shopify {
+			return true
+		}
+	}
+	return false
 }

@@ -7,13 +7,11 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"reflect"
 	"slices"
 	"strings"
 
 	"turnout/admin/sso"
 	"turnout/api"
-	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
 
@@ -24,77 +22,75 @@ const (
 	// when it returns from the provider's site.
 	attemptCookie = "turnout_sign_in"
 
-	// personPrefix starts the principal ID of a person who has signed in through the provider.
-	personPrefix = "sso:"
 	// maxPage is the maximum length in bytes of the console page to open after a sign-in.
 	maxPage = 1000
 )
 
 // ssoSettings returns the sso setting, or nil if single sign-on is off.
-func (s *Server) ssoSettings() *link.SSO {
-	settings, _ := s.opts.Store.SettingsWithRevision()
+func (a *AccessAPI) ssoSettings() *link.SSO {
+	settings, _ := a.Store.SettingsWithRevision()
 	return settings.SSO
 }
 
-func (s *Server) listSignInMethods(w *response, _ *request) error {
+func (a *AccessAPI) listSignInMethods(w *Response, _ *Request) error {
 	var out api.SignInMethods
-	if settings := s.ssoSettings(); settings != nil {
+	if settings := a.ssoSettings(); settings != nil {
 		out.SSO = &api.SSOMethod{Label: cmp.Or(settings.Label, "SSO"), URL: settings.ConsoleURL + ssoPath}
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // beginSSO sends the browser to the provider.
-func (s *Server) beginSSO(w *response, r *request) error {
+func (a *AccessAPI) beginSSO(w *Response, r *Request) error {
 	// The page becomes the fragment of the console's URL, so it can't lead to another site.
-	page := strings.TrimPrefix(r.query.Get("page"), "#")
+	page := strings.TrimPrefix(r.Query.Get("page"), "#")
 	if len(page) > maxPage || strings.ContainsFunc(page, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`"<>\`, r) }) {
 		page = ""
 	}
-	location, cookie, err := s.opts.SSO.Begin(r.Context(), page)
+	location, cookie, err := a.SSO.Begin(r.Context(), page)
 	if err != nil {
-		return s.refuseSignIn(w, r, err)
+		return a.refuseSignIn(w, r, err)
 	}
-	return s.sendToProvider(w, r, location, cookie)
+	return a.sendToProvider(w, r, location, cookie)
 }
 
-func (s *Server) sendToProvider(w *response, r *request, location, attempt string) error {
-	http.SetCookie(w, s.attemptCookieFor(r, attempt, int(sso.AttemptLifetime.Seconds())))
+func (a *AccessAPI) sendToProvider(w *Response, r *Request, location, attempt string) error {
+	http.SetCookie(w, a.attemptCookieFor(r, attempt, int(sso.AttemptLifetime.Seconds())))
 	return redirectBrowser(w, location)
 }
 
 // finishSSO receives the provider's response, and sends the browser to the console.
-func (s *Server) finishSSO(w *response, r *request) error {
+func (a *AccessAPI) finishSSO(w *Response, r *Request) error {
 	var attempt string
 	if c, err := r.Cookie(attemptCookie); err == nil {
 		attempt = c.Value
 	}
-	done, err := s.opts.SSO.Finish(r.Context(), attempt, r.query)
+	done, err := a.SSO.Finish(r.Context(), attempt, r.Query)
 	if retry, ok := errors.AsType[*sso.RetryError](err); ok {
-		return s.sendToProvider(w, r, retry.Location, retry.Cookie)
+		return a.sendToProvider(w, r, retry.Location, retry.Cookie)
 	}
 	if err != nil {
-		return s.refuseSignIn(w, r, err)
+		return a.refuseSignIn(w, r, err)
 	}
-	s.opts.Logger.Info("signed in", "person", done.Session.Author(), "subject", done.Session.Subject, "client", r.RemoteAddr)
-	c := s.sessionCookieFor(r, done.Cookie)
+	a.Router.Logger.Info("signed in", "person", done.Session.Author(), "subject", done.Session.Subject, "client", r.RemoteAddr)
+	c := a.sessionCookieFor(r, done.Cookie)
 	c.MaxAge = int(done.Session.Expires.Sub(done.Session.Started).Seconds())
 	http.SetCookie(w, c)
-	http.SetCookie(w, s.attemptCookieFor(r, "", -1))
-	return redirectBrowser(w, basePath(r.Request)+strings.TrimSuffix("/#"+done.Page, "#"))
+	http.SetCookie(w, a.attemptCookieFor(r, "", -1))
+	return redirectBrowser(w, BasePath(r.Request)+strings.TrimSuffix("/#"+done.Page, "#"))
 }
 
-func (s *Server) attemptCookieFor(r *request, value string, maxAge int) *http.Cookie {
-	return &http.Cookie{Name: attemptCookie, Value: value, Path: basePath(r.Request) + ssoPath, MaxAge: maxAge, HttpOnly: true, Secure: s.usesHTTPS(r), SameSite: http.SameSiteLaxMode}
+func (a *AccessAPI) attemptCookieFor(r *Request, value string, maxAge int) *http.Cookie {
+	return &http.Cookie{Name: attemptCookie, Value: value, Path: BasePath(r.Request) + ssoPath, MaxAge: maxAge, HttpOnly: true, Secure: a.usesHTTPS(r), SameSite: http.SameSiteLaxMode}
 }
 
 // usesHTTPS reports whether the browser has sent r over HTTPS, possibly to a load balancer that
 // terminates TLS for the console's URL.
-func (s *Server) usesHTTPS(r *request) bool {
-	if visitOf(r.Request) != nil {
+func (a *AccessAPI) usesHTTPS(r *Request) bool {
+	if IsPublic(r.Request) {
 		return true
 	}
-	if settings := s.ssoSettings(); settings != nil && r.TLS == nil {
+	if settings := a.ssoSettings(); settings != nil && r.TLS == nil {
 		u, err := url.Parse(settings.ConsoleURL)
 		// A balancer may rewrite the Host header, but sign-ins always happen at the console's URL.
 		return err == nil && u.Scheme == "https" && (strings.EqualFold(u.Host, r.Host) || strings.HasPrefix(r.URL.Path, ssoPath))
@@ -102,12 +98,12 @@ func (s *Server) usesHTTPS(r *request) bool {
 	return r.TLS != nil
 }
 
-func redirectBrowser(w *response, location string) error {
+func redirectBrowser(w *Response, location string) error {
 	h := w.Header()
 	h.Set("Location", location)
 	h.Set("Cache-Control", "no-store")
 	h.Set("Referrer-Policy", "no-referrer")
-	return w.empty(http.StatusSeeOther)
+	return w.Empty(http.StatusSeeOther)
 }
 
 // signInErrorPage is the page that a browser gets for a failed sign-in. Its arguments are the reason and
@@ -122,7 +118,7 @@ const signInErrorPage = `<!doctype html>
 `
 
 // refuseSignIn reports a failed step of a sign-in: to a browser as a page, and otherwise as a problem.
-func (s *Server) refuseSignIn(w *response, r *request, err error) error {
+func (a *AccessAPI) refuseSignIn(w *Response, r *Request, err error) error {
 	kind := api.KindUnauthorized
 	switch {
 	case errors.Is(err, sso.ErrNotConfigured):
@@ -132,76 +128,66 @@ func (s *Server) refuseSignIn(w *response, r *request, err error) error {
 	case errors.Is(err, sso.ErrUnavailable):
 		kind = api.KindSSOUnavailable
 	}
-	s.metrics.authFailures.WithLabelValues("sso").Inc()
-	if unlogged, ok := s.throttle.shouldLog(s.opts.Now()); ok {
-		s.opts.Logger.Warn("sign-in failed", "error", err, "client", r.RemoteAddr, "unlogged_before", unlogged)
+	a.Router.CountAuthFailure("sso")
+	if unlogged, ok := a.throttle.shouldLog(a.Router.Now()); ok {
+		a.Router.Logger.Warn("sign-in failed", "error", err, "client", r.RemoteAddr, "unlogged_before", unlogged)
 	}
 	p := api.NewProblem(kind, "%s", err)
 	if !strings.Contains(r.Header.Get("Accept"), "text/html") {
 		return p
 	}
-	page := w.stream("text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", consoleCSP)
+	page := w.Stream("text/html; charset=utf-8")
+	w.Header().Set("Content-Security-Policy", SecurityPolicy)
 	w.Header().Set("Referrer-Policy", "no-referrer")
 	w.WriteHeader(p.Status)
-	_, err = fmt.Fprintf(page, signInErrorPage, html.EscapeString(strings.ToUpper(p.Detail[:1])+p.Detail[1:]), basePath(r.Request))
+	_, err = fmt.Fprintf(page, signInErrorPage, html.EscapeString(strings.ToUpper(p.Detail[:1])+p.Detail[1:]), BasePath(r.Request))
 	return err
 }
 
 // authenticateSession returns the person whose session is in cookie.
-func (s *Server) authenticateSession(r *http.Request, cookie string) (principal, error) {
-	verify := func() (principal, error) {
-		session, err := s.opts.SSO.Open(cookie)
+func (a *AccessAPI) authenticateSession(r *http.Request, cookie string) (Caller, error) {
+	verify := func() (Caller, error) {
+		session, err := a.SSO.Open(cookie)
 		if err != nil {
-			return principal{}, err
+			return Caller{}, err
 		}
-		return s.withCurrentScopes(principal{id: personPrefix + session.Account(), session: session, console: true})
+		return a.withCurrentScopes(Caller{ID: PersonPrefix + session.Account(), Session: session, Console: true})
 	}
 	by, err := verify()
 	// The setting may have just been changed through another node.
-	if err != nil && s.throttle.add(clientNetwork(r), s.opts.Now()) == 0 && s.syncWithLeader(r.Context()) {
+	if err != nil && a.throttle.add(ClientNetwork(r), a.Router.Now()) == 0 && a.Router.SyncWithLeader(r.Context()) {
 		if by, err = verify(); err == nil {
-			s.throttle.refund(clientNetwork(r))
+			a.throttle.refund(ClientNetwork(r))
 		}
 	}
 	switch {
 	case err == nil:
 		return by, nil
 	case errors.Is(err, sso.ErrUnavailable):
-		return principal{}, api.NewProblem(api.KindSSOUnavailable, "%s", err)
+		return Caller{}, api.NewProblem(api.KindSSOUnavailable, "%s", err)
 	}
-	s.recordAuthFailure(r, "sso")
-	return principal{}, api.NewProblem(api.KindUnauthorized, "%s", err)
+	a.recordAuthFailure(r, "sso")
+	return Caller{}, api.NewProblem(api.KindUnauthorized, "%s", err)
 }
 
 // withCurrentScopes returns p with the scopes that its session has now, or an error if it has ended.
-func (s *Server) withCurrentScopes(p principal) (principal, error) {
-	scopes, _, err := s.opts.SSO.Check(p.session)
-	p.scopes = nil
+func (a *AccessAPI) withCurrentScopes(p Caller) (Caller, error) {
+	scopes, _, err := a.SSO.Check(p.Session)
+	p.Scopes = nil
 	for _, scope := range scopes {
-		p.scopes = append(p.scopes, api.Scope(scope))
+		p.Scopes = append(p.Scopes, api.Scope(scope))
 	}
 	return p, err
 }
 
 // recheckSession returns a problem if p's session has ended or lost a scope since it was authenticated.
-func (s *Server) recheckSession(p principal) error {
-	now, err := s.withCurrentScopes(p)
+func (a *AccessAPI) recheckSession(p Caller) error {
+	now, err := a.withCurrentScopes(p)
 	if err != nil {
 		return api.NewProblem(api.KindUnauthorized, "%s", err)
 	}
-	if slices.ContainsFunc(p.scopes, func(scope api.Scope) bool { return !now.hasAnyScope([]api.Scope{scope}) }) {
+	if slices.ContainsFunc(p.Scopes, func(scope api.Scope) bool { return !now.HasScope(scope) }) {
 		return api.NewProblem(api.KindForbidden, "your scopes have just changed; try again")
 	}
 	return nil
-}
-
-// checkSSOChange returns a problem if a replica has forwarded a change of the sso setting. Like a new
-// token, such a change could grant rights that outlast the replica's membership.
-func (s *Server) checkSSOChange(r *request, next *link.SSO) error {
-	from := r.caller.forwardedBy
-	if m, ok := s.opts.Store.Member(from); from == "" || ok && m.Role == raftstore.Voter || reflect.DeepEqual(next, s.ssoSettings()) {
-		return nil
-	}
-	return api.NewProblem(api.KindForbidden, "the setting sso changes permissions, and node %q is a replica: make the call on a voter", from)
 }

@@ -11,13 +11,12 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/raftstore"
 )
 
 func TestTokens(t *testing.T) {
 	now := testTime
-	a := newTestServer(t, func(o *admin.Options) { o.Now = func() time.Time { return now } })
+	a := newTestServer(t, func(o *options) { o.Now = func() time.Time { return now } })
 	var made struct {
 		ID, Token, Note string
 		Scopes          []string
@@ -54,7 +53,7 @@ func TestTokens(t *testing.T) {
 
 // A laggingStore learns of a token only when it catches up with the leader.
 type laggingStore struct {
-	admin.Store
+	wholeStore
 	token raftstore.Token
 }
 
@@ -66,8 +65,8 @@ func (l *laggingStore) Linearize(ctx context.Context) error {
 // A new token is valid on every node as soon as the response that creates it has been sent.
 func TestTokenOfAnotherNode(t *testing.T) {
 	l := &laggingStore{token: raftstore.Token{ID: "new", Hash: sha256.Sum256([]byte("secret")), Scopes: []string{"links:read"}}}
-	a := newTestServer(t, func(o *admin.Options) {
-		l.Store = o.Store
+	a := newTestServer(t, func(o *options) {
+		l.wholeStore = o.Store
 		o.Store = l
 	})
 	a.do(call{method: "GET", path: "/v1/links", token: "al_new_other"}).want(t, 401, "unauthorized")
@@ -101,7 +100,7 @@ func TestAuthorizationHeader(t *testing.T) {
 
 // An empty root token matches no request.
 func TestNoRootToken(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) { o.AdminTokens = fixedAdminTokens{} })
+	a := newTestServer(t, func(o *options) { o.AdminTokens = fixedAdminTokens{} })
 	for _, header := range []string{"Bearer ", "Bearer", "Bearer al__"} {
 		a.do(call{method: "GET", path: "/v1/links", token: "-", header: map[string]string{"Authorization": header}}).want(t, 401, "unauthorized")
 	}
@@ -109,7 +108,7 @@ func TestNoRootToken(t *testing.T) {
 
 func TestFailedAttemptsAreLimited(t *testing.T) {
 	now := testTime
-	a := newTestServer(t, func(o *admin.Options) { o.Now = func() time.Time { return now } })
+	a := newTestServer(t, func(o *options) { o.Now = func() time.Time { return now } })
 	try := func(remote, token string) result {
 		t.Helper()
 		req := a.request(t.Context(), call{method: "GET", path: "/v1/links", token: token})
@@ -140,12 +139,6 @@ func TestFailedAttemptsAreLimited(t *testing.T) {
 	try("@", "wrong").want(t, 401, "unauthorized")                       // a unix socket
 }
 
-func TestFailuresAreForgotten(t *testing.T) {
-	if n := admin.ThrottleSizeAfter(10_000, testTime); n > admin.MaxThrottledClients {
-		t.Errorf("%d addresses are remembered, want at most %d", n, admin.MaxThrottledClients)
-	}
-}
-
 // A client that sends its header slowly does not block other clients.
 func TestSlowHeadsDoNotMatter(t *testing.T) {
 	a := newTestServer(t)
@@ -162,7 +155,7 @@ func TestSlowHeadsDoNotMatter(t *testing.T) {
 // Authentication failures are logged at most once a second, and never with the token.
 func TestFailedLoginsAreLogged(t *testing.T) {
 	now := testTime
-	a := newTestServer(t, func(o *admin.Options) { o.Now = func() time.Time { return now } })
+	a := newTestServer(t, func(o *options) { o.Now = func() time.Time { return now } })
 	for range 5 {
 		a.do(call{method: "GET", path: "/v1/links", token: "guessed"}).want(t, 401, "unauthorized")
 	}

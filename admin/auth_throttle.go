@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"net/http"
 	"net/netip"
 	"sync"
 	"time"
@@ -88,22 +87,4 @@ func (f *authThrottle) evict(now time.Time) {
 		}
 		delete(f.clearAt, client)
 	}
-}
-
-// clientNetwork returns the client's IPv4 address or IPv6 /64. It returns the zero Prefix for all
-// clients on a Unix socket.
-func clientNetwork(r *http.Request) netip.Prefix {
-	ap, err := netip.ParseAddrPort(r.RemoteAddr)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	addr, bits := ap.Addr().Unmap().WithZone(""), 64
-	if addr.Is4() {
-		bits = 32
-	}
-	p, err := addr.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	return p
 }

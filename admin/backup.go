@@ -32,36 +32,36 @@ type Archives interface {
 // getBackup writes a backup to a temporary file and then sends the file, so that a slow client
 // cannot keep a read transaction open and errors are detected before the response starts. If the
 // disk is full or read-only, getBackup streams the backup directly.
-func (s *Server) getBackup(w *response, r *request) error {
-	withReports, err := r.bool("reports")
+func (a *ClusterAPI) getBackup(w *Response, r *Request) error {
+	withReports, err := r.Bool("reports")
 	if err != nil {
 		return err
 	}
-	release, err := s.acquireExportSlot()
+	release, err := a.Router.AcquireExportSlot()
 	if err != nil {
 		return err
 	}
 	defer release()
 	const contentType = "application/octet-stream"
 	if withReports {
-		index := s.opts.Store.AppliedIndex() // a lower bound
-		w.raiseIndex(index)
-		return s.streamArchive(w, r, w.attachment(s.beginDownload(r, index), contentType))
+		index := a.Store.AppliedIndex() // a lower bound
+		w.RaiseIndex(index)
+		return a.streamArchive(w, r, w.Attachment(a.beginDownload(r, index), contentType))
 	}
-	f, index, err := s.spools.fill(func(to io.Writer) (uint64, error) { return s.opts.Store.Backup(r.Context(), to) })
-	if isUnwritable(err) {
+	f, index, err := a.Router.Spools.Fill(func(to io.Writer) (uint64, error) { return a.Store.Backup(r.Context(), to) })
+	if IsUnwritable(err) {
 		// This index is a lower bound, because more writes may be applied before the backup starts.
-		index = s.opts.Store.AppliedIndex()
-		w.raiseIndex(index)
-		_, err = s.opts.Store.Backup(r.Context(), w.attachment(s.beginDownload(r, index), contentType))
+		index = a.Store.AppliedIndex()
+		w.RaiseIndex(index)
+		_, err = a.Store.Backup(r.Context(), w.Attachment(a.beginDownload(r, index), contentType))
 		return err
 	}
 	if err != nil {
 		return err
 	}
 	defer f.Close()
-	w.raiseIndex(index)
-	return w.file(f, s.beginDownload(r, index), contentType)
+	w.RaiseIndex(index)
+	return w.File(f, a.beginDownload(r, index), contentType)
 }
 
 // recordTimeout limits how long a backup waits for its entry in the history.
@@ -69,16 +69,16 @@ const recordTimeout = 2 * time.Second
 
 // beginDownload adds the download of the backup at index to the history, and returns the name of its file. A
 // failure is only logged, because a backup is needed most when the cluster can't write.
-func (s *Server) beginDownload(r *request, index uint64) (name string) {
-	name = fmt.Sprintf("turnout-%s-%d.backup", s.opts.Now().UTC().Format("20060102T150405Z"), index)
+func (a *ClusterAPI) beginDownload(r *Request, index uint64) (name string) {
+	name = fmt.Sprintf("turnout-%s-%d.backup", a.Router.Now().UTC().Format("20060102T150405Z"), index)
 	if r.Method == http.MethodHead {
 		return name
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), recordTimeout)
 	defer cancel()
-	by := s.author(r)
-	if err := s.opts.Store.RecordDownload(ctx, by, name); err != nil {
-		s.opts.Logger.Warn("the download of a backup could not be added to the history", "by", by.Name, "backup", name, "error", err)
+	by := a.Router.Author(r)
+	if err := a.Store.RecordDownload(ctx, by, name); err != nil {
+		a.Router.Logger.Warn("the download of a backup could not be added to the history", "by", by.Name, "backup", name, "error", err)
 	}
 	return name
 }
@@ -86,18 +86,18 @@ func (s *Server) beginDownload(r *request, index uint64) (name string) {
 // streamArchive writes an archive to body, the body of w. The click data can be larger than the free
 // disk space, so only the replicated state is written to a temporary file. Missing click data is
 // therefore reported in a trailer.
-func (s *Server) streamArchive(w *response, r *request, body io.Writer) error {
-	state, err := s.spools.open(spaceCheckInterval)
+func (a *ClusterAPI) streamArchive(w *Response, r *Request, body io.Writer) error {
+	state, err := a.Router.Spools.Open(SpaceCheckInterval)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
 	w.Header().Set("Trailer", "Turnout-Warning")
-	lacks, err := s.opts.Archives.Write(r.Context(), body, func() (io.Reader, int64, error) {
-		if _, err := s.opts.Store.Backup(r.Context(), state); err != nil {
+	lacks, err := a.Archives.Write(r.Context(), body, func() (io.Reader, int64, error) {
+		if _, err := a.Store.Backup(r.Context(), state); err != nil {
 			return nil, 0, err
 		}
-		size, err := state.rewind()
+		size, err := state.Rewind()
 		return state, size, err
 	})
 	if lacks != "" {
@@ -108,18 +108,18 @@ func (s *Server) streamArchive(w *response, r *request, body io.Writer) error {
 
 // restore loads a backup into an empty cluster. It saves the whole body to disk before it changes
 // anything.
-func (s *Server) restore(w *response, r *request) error {
-	if err := r.checkEncoding(); err != nil {
+func (a *ClusterAPI) restore(w *Response, r *Request) error {
+	if err := r.CheckEncoding(); err != nil {
 		return err
 	}
-	release, err := s.acquireImportSlot(r.Context())
+	release, err := a.Router.AcquireImportSlot(r.Context())
 	if err != nil {
 		return err
 	}
 	defer release()
-	res, err := s.restoreBody(r, bufio.NewReader(&uploadBody{body: r.Body, rc: http.NewResponseController(w)}))
+	res, err := a.restoreBody(r, bufio.NewReader(&UploadBody{Body: r.Body, Rc: http.NewResponseController(w)}))
 	switch {
-	case isBodyError(err):
+	case IsBodyError(err):
 		return api.NewProblem(api.KindIncompleteBody, "%s; nothing was changed", err)
 	case errors.Is(err, raftstore.ErrCorrupt):
 		return api.NewProblem(api.KindBadFile, "%s; nothing was changed", err)
@@ -128,25 +128,25 @@ func (s *Server) restore(w *response, r *request) error {
 	case err != nil:
 		return err
 	}
-	if s.opts.Archives != nil {
-		res.MissingNodes = s.opts.Archives.Unrestored()
+	if a.Archives != nil {
+		res.MissingNodes = a.Archives.Unrestored()
 	}
-	w.raiseIndex(res.Index)
-	return w.json(http.StatusOK, res)
+	w.RaiseIndex(res.Index)
+	return w.JSON(http.StatusOK, res)
 }
 
 // restoreBody restores an archive, or a backup of only the replicated state.
-func (s *Server) restoreBody(r *request, body *bufio.Reader) (res api.RestoreResult, err error) {
-	if s.opts.Archives != nil {
+func (a *ClusterAPI) restoreBody(r *Request, body *bufio.Reader) (res api.RestoreResult, err error) {
+	if a.Archives != nil {
 		start, err := body.Peek(32)
-		if isBodyError(err) {
+		if IsBodyError(err) {
 			return res, err
 		}
-		if s.opts.Archives.IsArchive(start) {
-			return s.opts.Archives.Restore(r.Context(), body)
+		if a.Archives.IsArchive(start) {
+			return a.Archives.Restore(r.Context(), body)
 		}
 	}
-	f, err := s.spools.openBody(r.ContentLength)
+	f, err := a.Router.Spools.OpenBody(r.ContentLength)
 	if err != nil {
 		return res, err
 	}
@@ -154,9 +154,9 @@ func (s *Server) restoreBody(r *request, body *bufio.Reader) (res api.RestoreRes
 	if _, err := io.Copy(f, body); err != nil {
 		return res, err
 	}
-	if _, err := f.rewind(); err != nil {
+	if _, err := f.Rewind(); err != nil {
 		return res, err
 	}
-	res.RestoreResult, err = s.opts.Store.Restore(r.Context(), f)
+	res.RestoreResult, err = a.Store.Restore(r.Context(), f)
 	return res, err
 }

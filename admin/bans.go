@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -44,20 +45,20 @@ type banPage struct {
 	NextCursor *string       `json:"next_cursor"`
 }
 
-func (s *Server) listBans(w *response, r *request) error {
-	q := bans.Query{Cursor: r.query.Get("cursor")}
-	limit, err := r.number("limit", 1, 1000, 100)
+func (a *ClicksAPI) listBans(w *Response, r *Request) error {
+	q := bans.Query{Cursor: r.Query.Get("cursor")}
+	limit, err := r.Number("limit", 1, 1000, 100)
 	if err != nil {
 		return err
 	}
 	q.Limit = int(limit)
-	if v := r.query.Get("prefix"); v != "" {
+	if v := r.Query.Get("prefix"); v != "" {
 		var ok bool
 		if q.Within, ok = parseNetwork(v); !ok {
 			return api.NewProblem(api.KindBadParameter, "prefix: want an address or a network, like 203.0.113.0/24").At("prefix", v)
 		}
 	}
-	page, err := s.opts.Bans.Bans(q)
+	page, err := a.Bans.Bans(q)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (s *Server) listBans(w *response, r *request) error {
 	if page.NextCursor != "" {
 		out.NextCursor = &page.NextCursor
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // parseNetwork parses an IP address or a CIDR prefix of any length.
@@ -125,49 +126,56 @@ func (in *banRequest) validate(now time.Time) (b bans.Ban, err error) {
 	return b, nil
 }
 
-func (s *Server) createBan(w *response, r *request) error {
+func (a *ClicksAPI) createBan(w *Response, r *Request) error {
 	var in banRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
-	b, err := in.validate(s.opts.Now())
+	b, err := in.validate(a.Router.Now())
 	if err != nil {
 		return err
 	}
-	b.Node = cmp.Or(r.caller.forwardedBy, s.opts.NodeID)
-	ctx, cancel := r.writeContext()
+	b.Node = cmp.Or(r.Caller.ForwardedBy, a.Router.NodeID)
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	b, created, index, err := s.opts.Bans.PutBan(ctx, b)
+	b, created, index, err := a.Bans.PutBan(ctx, b)
 	if errors.Is(err, bans.ErrTooMany) {
 		return api.NewProblem(api.KindTooManyBans, "the limit of manual bans has been reached; block networks in the fraud policy instead")
 	}
 	if err != nil {
 		return err
 	}
-	w.raiseIndex(index)
-	return w.upserted(created, newBanResponse(b))
+	w.RaiseIndex(index)
+	return w.Upserted(created, newBanResponse(b))
 }
 
-func (s *Server) liftBan(w *response, r *request) error {
-	p, ok := parseBan(r.param)
+func (a *ClicksAPI) liftBan(w *Response, r *Request) error {
+	p, ok := parseBan(r.Param)
 	if !ok {
-		return api.NewProblem(api.KindBadParameter, "prefix: %s", banSyntaxHint).At("prefix", r.param)
+		return api.NewProblem(api.KindBadParameter, "prefix: %s", banSyntaxHint).At("prefix", r.Param)
 	}
 	grace := defaultBanGrace
-	if v := r.query.Get("grace"); v != "" {
+	if v := r.Query.Get("grace"); v != "" {
 		var err error
 		if grace, err = units.ParseDuration(v); err != nil || grace < 0 || grace > bans.MaxGrace {
 			return api.NewProblem(api.KindBadParameter, "grace: want a duration like 15m or 7d, of 0s to 30d").At("grace", v)
 		}
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Bans.LiftBan(ctx, p, grace)
+	index, err := a.Bans.LiftBan(ctx, p, grace)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		return api.NewProblem(api.KindNotFound, "%s is not banned", p).At("prefix", r.param)
+		return api.NewProblem(api.KindNotFound, "%s is not banned", p).At("prefix", r.Param)
 	}
 	if err != nil {
 		return err
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
+}
+
+// Bans is the subset of [bans.Bans] that the server uses.
+type Bans interface {
+	Bans(q bans.Query) (bans.Page, error)
+	PutBan(ctx context.Context, b bans.Ban) (now bans.Ban, created bool, index uint64, err error)
+	LiftBan(ctx context.Context, p netip.Prefix, grace time.Duration) (index uint64, err error)
 }

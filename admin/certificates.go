@@ -8,23 +8,23 @@ import (
 	"turnout/raftstore"
 )
 
-func (s *Server) listCertificates(w *response, _ *request) error {
-	return w.json(http.StatusOK, api.CertificateList{Certificates: s.opts.Certificates()})
+func (a *SettingsAPI) listCertificates(w *Response, _ *Request) error {
+	return w.JSON(http.StatusOK, api.CertificateList{Certificates: a.Certificates.List()})
 }
 
-func (s *Server) renewCertificate(w *response, r *request) error {
-	host, err := r.host()
+func (a *SettingsAPI) renewCertificate(w *Response, r *Request) error {
+	host, err := r.HostParam()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.RenewCertificate(ctx, host)
+	index, err := a.Certificates.Renew(ctx, host)
 	if errors.Is(err, raftstore.ErrNotFound) {
 		return api.NewProblem(api.KindNotFound, "there is no automatic certificate for %q; set the domain's https to auto", host).At("host", host)
 	}
 	if err != nil {
 		return err
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore/link"
 )
@@ -15,7 +14,7 @@ import (
 // Secrets in settings are stored and returned encrypted. Automatic HTTPS is rejected for a domain
 // that cannot get a certificate.
 func TestCertificateSettings(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.EncryptSecrets = func(_ context.Context, s *link.Settings) error {
 			if s.ACME != nil && s.ACME.ExternalAccount != nil {
 				s.ACME.ExternalAccount.HMACKey = link.EncryptedSecret + "x"

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -23,39 +22,8 @@ import (
 	"turnout/sales/state/statements"
 )
 
-// clientHeader carries the original client's IP address in a forwarded request.
-const clientHeader = "Turnout-Client"
-
-// undoTimeout limits an undo or a bulk edit. Undoing an import of millions of links takes minutes.
+// undoTimeout limits an undo. Undoing an import of millions of links takes minutes.
 const undoTimeout = 15 * time.Minute
-
-// author returns the author to record in the history for the changes that r makes.
-func (s *Server) author(r *request) history.Author {
-	by := history.Author{Name: r.caller.id, Address: r.clientAddress(), How: history.Call}
-	if r.caller.console || r.forwarded && r.Header.Get(consoleHeader) != "" {
-		by.How = history.Console
-	}
-	if r.caller.session != nil {
-		by.Name = r.caller.session.Author()
-	} else if r.caller.id == rootID {
-		by.Name = "admin on " + cmp.Or(r.caller.forwardedBy, s.opts.NodeID)
-	} else if t, ok := s.opts.Store.TokenByID(r.caller.id); ok {
-		by.Name = cmp.Or(t.Name, t.ID)
-	}
-	return by
-}
-
-// clientAddress returns the IP address of the original client, even if the request was forwarded.
-// An IPv6 address is truncated to its /64.
-func (r *request) clientAddress() string {
-	if r.forwarded {
-		return api.Clip(r.Header.Get(clientHeader))
-	}
-	if p := clientNetwork(r.Request); p.IsValid() {
-		return p.Addr().String()
-	}
-	return ""
-}
 
 // maxChangeLinks is the maximum number of links listed per change.
 const maxChangeLinks = 20
@@ -68,13 +36,13 @@ func formatChangeID(id uint64) string {
 }
 
 // describeChange converts c to its JSON form. Only an admin gets the author's address.
-func describeChange(c *raftstore.Change, caller principal) api.Change {
+func describeChange(c *raftstore.Change, caller Caller) api.Change {
 	it := api.Change{
 		ID: formatChangeID(c.ID), Time: c.Time, By: c.Author.Name, How: c.How,
 		What: "links", Count: c.Size() + uint64(len(c.Objects)), Created: c.Created, Updated: c.Updated, Deleted: c.Deleted,
 		Links: []api.LinkName{}, Undoes: formatChangeID(c.Undoes), UndoneBy: formatChangeID(c.UndoneBy),
 	}
-	if caller.hasAnyScope(adminOnly) {
+	if caller.Meets(Admin) {
 		it.Address = c.Address
 	}
 	for _, key := range c.Links[:min(len(c.Links), maxChangeLinks)] {
@@ -106,7 +74,7 @@ func describeChange(c *raftstore.Change, caller principal) api.Change {
 			it.Before, it.After = withDefaultsFor(it.Before, o.After), withDefaultsFor(it.After, o.Before)
 		}
 		for _, o := range c.Objects[1:] {
-			if caller.seesChanges(o.Kind) {
+			if seesChanges(caller, o.Kind) {
 				it.Others = append(it.Others, api.ChangedObject{What: o.Kind, Name: o.Name, Before: rawOrNull(o.Before), After: rawOrNull(o.After)})
 			}
 		}
@@ -149,22 +117,22 @@ var salesChanges = []string{
 }
 
 // managesChanges reports whether p may make changes of a kind other than links.
-func (p principal) managesChanges(kind string) bool {
-	return p.hasAnyScope(adminOnly) || p.hasAnyScope(canManage) && slices.Contains(salesChanges, kind)
+func managesChanges(p Caller, kind string) bool {
+	return p.Meets(Admin) || p.Meets(Manage) && slices.Contains(salesChanges, kind)
 }
 
-func (p principal) seesChanges(kind string) bool {
-	return slices.Contains(linkChanges, kind) || p.managesChanges(kind)
+func seesChanges(p Caller, kind string) bool {
+	return slices.Contains(linkChanges, kind) || managesChanges(p, kind)
 }
 
 // mayUndo reports whether p has the scopes for everything that c has changed.
-func (p principal) mayUndo(c *history.Change) bool {
+func mayUndo(p Caller, c *history.Change) bool {
 	for _, o := range c.Objects {
-		if !p.managesChanges(o.Kind) {
+		if !managesChanges(p, o.Kind) {
 			return false
 		}
 	}
-	return p.hasAnyScope(canWriteLinks) && (c.Records.Kind == "" || p.managesChanges(c.Records.Kind))
+	return p.Meets(WriteLinks) && (c.Records.Kind == "" || managesChanges(p, c.Records.Kind))
 }
 
 // changeKinds returns the values of the parameter what.
@@ -190,12 +158,12 @@ var insteadOfUndo = map[string]string{
 // changeParams are the query parameters of GET /v1/changes.
 var changeParams = []string{"slug", "domain", "match", "by", "how", "what", "since", "until", "limit", "cursor"}
 
-func (s *Server) listChanges(w *response, r *request) error {
-	q := raftstore.ChangeQuery{By: r.query.Get("by"), How: r.query.Get("how"), Cursor: r.query.Get("cursor")}
+func (a *HistoryAPI) listChanges(w *Response, r *Request) error {
+	q := raftstore.ChangeQuery{By: r.Query.Get("by"), How: r.Query.Get("how"), Cursor: r.Query.Get("cursor")}
 	if ways := []string{"", history.Call, history.Import, history.Console, history.Bulk}; !slices.Contains(ways, q.How) {
 		return api.NewProblem(api.KindBadParameter, "how: want %s", api.OneOf(ways[1:])).At("how", q.How)
 	}
-	for kind := range strings.FieldsFuncSeq(r.query.Get("what"), func(c rune) bool { return c == ',' || c == ' ' }) {
+	for kind := range strings.FieldsFuncSeq(r.Query.Get("what"), func(c rune) bool { return c == ',' || c == ' ' }) {
 		if kind == "links" {
 			kind = "link"
 		}
@@ -204,91 +172,76 @@ func (s *Server) listChanges(w *response, r *request) error {
 			return api.NewProblem(api.KindBadParameter, "what: is %q, want %s", api.Clip(kind), api.OneOf(changeKinds())).At("what", kind)
 		}
 	}
-	if r.param = r.query.Get("slug"); r.param != "" {
-		k, err := r.key()
+	if r.Param = r.Query.Get("slug"); r.Param != "" {
+		k, err := r.Key()
 		if err != nil {
 			return err
 		}
 		q.Link = &k
 	}
-	limit, err := r.number("limit", 1, 1000, 100)
+	limit, err := r.Number("limit", 1, 1000, 100)
 	if err != nil {
 		return err
 	}
 	q.Limit = int(limit)
-	if q.Since, err = r.timeOrAge("since", s.opts.Now()); err != nil {
+	if q.Since, err = r.TimeOrAge("since", a.Router.Now()); err != nil {
 		return err
 	}
-	if q.Until, err = r.timeOrAge("until", s.opts.Now()); err != nil {
+	if q.Until, err = r.TimeOrAge("until", a.Router.Now()); err != nil {
 		return err
 	}
-	page, err := s.opts.Store.Changes(q)
+	page, err := a.Store.Changes(q)
 	if err != nil {
 		return err
 	}
 	out := api.ChangePage{Changes: []api.Change{}}
 	for i := range page.Changes {
-		if it := describeChange(&page.Changes[i], r.caller); r.caller.seesChanges(it.What) {
-			it.CanUndo = s.canUndo(r, &page.Changes[i])
+		if it := describeChange(&page.Changes[i], r.Caller); seesChanges(r.Caller, it.What) {
+			it.CanUndo = a.canUndo(r, &page.Changes[i])
 			out.Changes = append(out.Changes, it)
 		}
 	}
 	if page.NextCursor != "" {
 		out.NextCursor = &page.NextCursor
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // canUndo reports whether the caller of r can undo c, with force if necessary.
-func (s *Server) canUndo(r *request, c *raftstore.Change) bool {
-	if c.UndoneBy != 0 || !r.caller.mayUndo(&c.Change) {
+func (a *HistoryAPI) canUndo(r *Request, c *raftstore.Change) bool {
+	if c.UndoneBy != 0 || !mayUndo(r.Caller, &c.Change) {
 		return false
 	}
 	if len(c.Objects) == 0 || c.Size() > 0 {
 		return true // A dry run could have to read millions of links.
 	}
 	// Some objects can't be restored, such as a deleted token.
-	u, err := s.opts.Store.Undo(raftstore.WithAuthor(r.Context(), s.author(r)), c.ID, raftstore.UndoOptions{DryRun: true, Force: true})
+	u, err := a.Store.Undo(raftstore.WithAuthor(r.Context(), a.Router.Author(r)), c.ID, raftstore.UndoOptions{DryRun: true, Force: true})
 	return err == nil && len(u.Settings) > 0
 }
 
-// parseAt parses the "at" parameter, which selects a past state of the links. It returns the zero
-// time if the parameter is absent, and a problem if the time is older than the history.
-func (s *Server) parseAt(r *request) (time.Time, error) {
-	now := s.opts.Now()
-	at, err := r.timeOrAge("at", now)
-	if at.IsZero() || err != nil {
-		return at, err
-	}
-	settings, _ := s.opts.Store.SettingsWithRevision()
-	if days := settings.HistoryDaysOr(raftstore.DefaultHistoryDays); at.Before(now.AddDate(0, 0, -days)) {
-		return at, api.NewProblem(api.KindBadParameter, "at: changes are kept for %d days, according to the setting history_days", days).At("at", r.query.Get("at"))
-	}
-	return at, nil
-}
-
-func (s *Server) undoChange(w *response, r *request) error {
-	id, err := strconv.ParseUint(r.param, 10, 64)
+func (a *HistoryAPI) undoChange(w *Response, r *Request) error {
+	id, err := strconv.ParseUint(r.Param, 10, 64)
 	if err != nil {
-		return api.NewProblem(api.KindBadParameter, "the id of a change is a number, as GET /v1/changes shows it").At("id", r.param)
+		return api.NewProblem(api.KindBadParameter, "the id of a change is a number, as GET /v1/changes shows it").At("id", r.Param)
 	}
 	o := raftstore.UndoOptions{
-		Allow:         r.caller.mayUndo,
-		LogOffset:     s.opts.Clicks.Last(),
-		CheckSettings: func(next *link.Settings) error { return s.prepareSettings(r.Context(), r, next) },
+		Allow:         func(c *history.Change) bool { return mayUndo(r.Caller, c) },
+		LogOffset:     a.Log.Last(),
+		CheckSettings: func(next *link.Settings) error { return a.Settings.PrepareSettings(r.Context(), r, next) },
 	}
-	if o.DryRun, err = r.bool("dry_run"); err != nil {
+	if o.DryRun, err = r.Bool("dry_run"); err != nil {
 		return err
 	}
-	if o.Force, err = r.bool("force"); err != nil {
+	if o.Force, err = r.Bool("force"); err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	u, err := s.opts.Store.Undo(ctx, id, o)
+	u, err := a.Store.Undo(ctx, id, o)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFound):
-		return api.NewProblem(api.KindNotFound, "change %s not found, or no longer kept", api.Clip(r.param)).At("id", r.param)
+		return api.NewProblem(api.KindNotFound, "change %s not found, or no longer kept", api.Clip(r.Param)).At("id", r.Param)
 	case errors.Is(err, raftstore.ErrUndoDenied):
 		return api.NewProblem(api.KindForbidden, "the change is about more than links: partners and money require a token with the scope %s, and everything else the scope %s", api.ScopeManage, api.ScopeAdmin)
 	case errors.Is(err, costs.ErrFull):
@@ -298,10 +251,10 @@ func (s *Server) undoChange(w *response, r *request) error {
 	}
 	if len(u.SettingsSkipped) > 0 {
 		if kind, _, _ := strings.Cut(u.SettingsSkipped[0], " "); insteadOfUndo[kind] != "" {
-			return api.NewProblem(api.KindIrreversible, "the history lists each %s, but can't undo it; %s", kind, insteadOfUndo[kind]).At("id", r.param)
+			return api.NewProblem(api.KindIrreversible, "the history lists each %s, but can't undo it; %s", kind, insteadOfUndo[kind]).At("id", r.Param)
 		}
 	}
-	w.raiseIndex(u.Index)
+	w.RaiseIndex(u.Index)
 	out := api.UndoResult{
 		Created: u.Created, Updated: u.Updated, Deleted: u.Deleted, Settings: append([]string{}, u.Settings...),
 		Left: api.NamesOf(u.Skipped), LeftTotal: u.SkippedTotal, SettingsLeft: append([]string{}, u.SettingsSkipped...), Index: u.Index,
@@ -315,25 +268,5 @@ func (s *Server) undoChange(w *response, r *request) error {
 	} else if o.DryRun {
 		out.Differences = &api.Differences{Created: api.NamesOf(u.CreatedKeys), Updated: api.NamesOf(u.UpdatedKeys), Deleted: api.NamesOf(u.DeletedKeys)}
 	}
-	return w.json(http.StatusOK, out)
-}
-
-// restoreLink restores a deleted link from the history.
-func (s *Server) restoreLink(w *response, r *request) error {
-	k, err := s.resolveKey(r)
-	if err != nil {
-		return err
-	}
-	ctx, cancel := r.writeContext()
-	defer cancel()
-	res, err := s.opts.Store.RestoreLink(ctx, k)
-	switch {
-	case errors.Is(err, raftstore.ErrNotFound):
-		return api.NewProblem(api.KindNotFound, "the history has no %s link %q on the domain %q", k.Match, api.Clip(k.Slug), k.Domain).At("slug", k.Slug)
-	case errors.Is(err, raftstore.ErrExists):
-		return api.NewProblem(api.KindExists, "the %s link %q is on the domain %q already; delete or rename it first", k.Match, api.Clip(k.Slug), k.Domain).At("slug", k.Slug)
-	case err != nil:
-		return err
-	}
-	return s.respondWithLink(w, r, res, nil)
+	return w.JSON(http.StatusOK, out)
 }

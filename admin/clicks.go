@@ -8,36 +8,34 @@ import (
 	"net/http"
 	"time"
 
+	"turnout/admin/reporting"
 	"turnout/api"
 )
 
 // maxClicks is the maximum number of records per node in one response.
 const maxClicks = 100_000
 
-// ndjsonType is the media type of newline-delimited JSON.
-const ndjsonType = "application/x-ndjson"
-
-func (s *Server) readClicks(w *response, r *request) error {
-	limit, err := r.number("limit", 1, maxClicks, 1000)
+func (a *ClicksAPI) readClicks(w *Response, r *Request) error {
+	limit, err := r.Number("limit", 1, maxClicks, 1000)
 	if err != nil {
 		return err
 	}
-	clicks := s.clicksFor(r.caller)
-	if r.query.Get("node") == allNodes {
-		return s.mergeClicks(w, r, func(ctx context.Context, after *uint64, out io.Writer) error {
-			return clicks.Read(ctx, valueOr(after, 0), int(limit), out)
+	clicks := a.clicksFor(r.Caller)
+	if r.Query.Get("node") == AllNodes {
+		return a.mergeClicks(w, r, func(ctx context.Context, after *uint64, out io.Writer) error {
+			return clicks.Read(ctx, ValueOr(after, 0), int(limit), out)
 		})
 	}
-	after, err := s.startOffset(r, 0)
+	after, err := a.startOffset(r, 0)
 	if err != nil {
 		return err
 	}
-	out := w.stream(ndjsonType)
+	out := w.Stream(NDJSONType)
 	if err := clicks.Read(r.Context(), after, int(limit), out); err != nil {
 		return err
 	}
-	if w.status == 0 { // no records, so the header has not been sent
-		return out.open()
+	if w.Status == 0 { // no records, so the header has not been sent
+		return out.Open()
 	}
 	return nil
 }
@@ -46,30 +44,30 @@ func (s *Server) readClicks(w *response, r *request) error {
 // beyond the end of the log, because continuing from there would silently skip records. Such an
 // offset belongs to a different log, such as the one that this node had before it was removed and
 // joined again.
-func (s *Server) startOffset(r *request, fallback uint64) (uint64, error) {
-	after, err := r.number("after", 0, math.MaxInt64, fallback)
-	if last := s.opts.Clicks.Last(); err == nil && after > last {
-		err = api.NewProblem(api.KindBadParameter, "after: the log of node %s ends at %d, so this offset is from another log; start from 0", s.opts.NodeID, last).At("after", r.query.Get("after"))
+func (a *ClicksAPI) startOffset(r *Request, fallback uint64) (uint64, error) {
+	after, err := r.Number("after", 0, math.MaxInt64, fallback)
+	if last := a.Log.Last(); err == nil && after > last {
+		err = api.NewProblem(api.KindBadParameter, "after: the log of node %s ends at %d, so this offset is from another log; start from 0", a.Router.NodeID, last).At("after", r.Query.Get("after"))
 	}
 	return after, err
 }
 
 // tailClicks streams new records until the client disconnects, its token becomes invalid, or the
 // server shuts down.
-func (s *Server) tailClicks(w *response, r *request) error {
-	newest, clicks := s.opts.Clicks.Last(), s.clicksFor(r.caller)
-	if r.query.Get("node") == allNodes {
-		return s.mergeClicks(w, r, func(ctx context.Context, after *uint64, out io.Writer) error {
-			return clicks.Tail(ctx, valueOr(after, newest), out)
+func (a *ClicksAPI) tailClicks(w *Response, r *Request) error {
+	newest, clicks := a.Log.Last(), a.clicksFor(r.Caller)
+	if r.Query.Get("node") == AllNodes {
+		return a.mergeClicks(w, r, func(ctx context.Context, after *uint64, out io.Writer) error {
+			return clicks.Tail(ctx, ValueOr(after, newest), out)
 		})
 	}
-	after, err := s.startOffset(r, newest)
+	after, err := a.startOffset(r, newest)
 	if err != nil {
 		return err
 	}
-	out := w.stream(ndjsonType)
-	out.flush, out.check = true, func() error { return s.recheckToken(r.caller) }
-	if err := out.open(); err != nil {
+	out := w.Stream(NDJSONType)
+	out.Flush, out.Check = true, func() error { return a.Router.Recheck(r.Caller) }
+	if err := out.Open(); err != nil {
 		return err
 	}
 	if r.Method == http.MethodHead {
@@ -77,20 +75,12 @@ func (s *Server) tailClicks(w *response, r *request) error {
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	defer context.AfterFunc(s.stopping, cancel)()
+	defer context.AfterFunc(a.Router.Stopping, cancel)()
 	err = clicks.Tail(ctx, after, out)
 	if ctx.Err() != nil || errors.Is(err, context.Canceled) {
 		return nil // cancellation is the normal end of a tail
 	}
 	return err
-}
-
-// valueOr returns *v, or fallback if v is nil.
-func valueOr[T any](v *T, fallback T) T {
-	if v == nil {
-		return fallback
-	}
-	return *v
 }
 
 // A clusterLedger holds the click accounting of each node and the totals for the cluster.
@@ -109,27 +99,27 @@ type ledgerTotal struct {
 	Conversions api.ConversionCounts `json:"conversions"`
 }
 
-func (s *Server) getLedger(w *response, r *request) error {
-	wholeCluster, err := r.bool("cluster")
+func (a *ClicksAPI) getLedger(w *Response, r *Request) error {
+	wholeCluster, err := r.Bool("cluster")
 	if err != nil {
 		return err
 	}
-	l := s.opts.Ledger()
-	l.Sinks = nonNil(l.Sinks)
+	l := a.Node.Ledger()
+	l.Sinks = NonNil(l.Sinks)
 	if !wholeCluster {
-		return w.json(http.StatusOK, l)
+		return w.JSON(http.StatusOK, l)
 	}
-	responses, err := s.fanOut(r, peerHeaderTimeout)
+	responses, err := a.Router.FanOut(r, PeerHeaderTimeout)
 	if err != nil {
 		return err
 	}
 	c := clusterLedger{}
-	c.Nodes, c.MissingNodes = decodeResponses[api.Ledger](responses)
-	c.Nodes = sortByNode(append(c.Nodes, l), func(l api.Ledger) string { return l.Node })
+	c.Nodes, c.MissingNodes = DecodeResponses[api.Ledger](responses)
+	c.Nodes = SortByNode(append(c.Nodes, l), func(l api.Ledger) string { return l.Node })
 	for _, l := range c.Nodes {
 		c.Total.add(l)
 	}
-	return w.json(http.StatusOK, c)
+	return w.JSON(http.StatusOK, c)
 }
 
 func (t *ledgerTotal) add(l api.Ledger) {
@@ -143,26 +133,17 @@ func (t *ledgerTotal) add(l api.Ledger) {
 	t.Conversions.Waiting += l.Conversions.Waiting
 }
 
-// nonNil returns list, or an empty slice if list is nil, so that it is encoded as [] rather than
-// null.
-func nonNil[T any](list []T) []T {
-	if list == nil {
-		return []T{}
-	}
-	return list
-}
-
 // readClickID decodes and verifies a click ID. Forged IDs are decoded too. That reveals nothing,
 // because the caller is allowed to read all clicks anyway.
-func (s *Server) readClickID(w *response, r *request) error {
-	id, why, ok := s.opts.ReadClickID(r.param)
+func (a *ClicksAPI) readClickID(w *Response, r *Request) error {
+	id, why, ok := a.ClickIDs.Read(r.Param)
 	if !ok {
-		return api.NewProblem(api.KindBadParameter, "id: %s", why).At("id", api.Clip(r.param))
+		return api.NewProblem(api.KindBadParameter, "id: %s", why).At("id", api.Clip(r.Param))
 	}
-	if !r.caller.binding.Empty() && !s.linkFilter(r.caller)(id.LinkNumber) {
-		return api.NewProblem(api.KindNotFound, "its link is not one that the token is bound to").At("id", api.Clip(r.param))
+	if !r.Caller.Binding.Empty() && !a.Router.LinkFilter(r.Caller)(id.LinkNumber) {
+		return api.NewProblem(api.KindNotFound, "its link is not one that the token is bound to").At("id", api.Clip(r.Param))
 	}
-	return w.json(http.StatusOK, id)
+	return w.JSON(http.StatusOK, id)
 }
 
 // A clickKeyResponse describes a key that signs click IDs, without the key material.
@@ -176,9 +157,9 @@ type clickKeyResponse struct {
 	VerifiesUntil *time.Time `json:"verifies_until"`
 }
 
-func (s *Server) listClickKeys(w *response, _ *request) error {
+func (a *ClicksAPI) listClickKeys(w *Response, _ *Request) error {
 	items := []clickKeyResponse{}
-	for _, k := range s.opts.Store.ClickKeys() {
+	for _, k := range a.Store.ClickKeys() {
 		it := clickKeyResponse{ID: k.ID, CreatedAt: k.CreatedAt.UTC(), Signs: k.VerifiesUntil.IsZero()}
 		if !it.Signs {
 			until := k.VerifiesUntil.UTC()
@@ -186,16 +167,44 @@ func (s *Server) listClickKeys(w *response, _ *request) error {
 		}
 		items = append(items, it)
 	}
-	return w.json(http.StatusOK, map[string]any{"keys": items})
+	return w.JSON(http.StatusOK, map[string]any{"keys": items})
 }
 
-func (s *Server) rotateClickKey(w *response, r *request) error {
-	ctx, cancel := r.writeContext()
+func (a *ClicksAPI) rotateClickKey(w *Response, r *Request) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	id, index, err := s.opts.Store.RotateClickKey(ctx)
+	id, index, err := a.Store.RotateClickKey(ctx)
 	if err != nil {
-		return markOutcomeUnknown(err)
+		return MarkOutcomeUnknown(err)
 	}
-	w.raiseIndex(index)
-	return w.json(http.StatusCreated, map[string]any{"id": id})
+	w.RaiseIndex(index)
+	return w.JSON(http.StatusCreated, map[string]any{"id": id})
+}
+
+// clicksFor returns the click log, restricted to the records that p may see.
+func (a *ClicksAPI) clicksFor(p Caller) Log {
+	if p.Binding.Empty() {
+		return a.Log
+	}
+	return a.Log.Only(func() func([]byte) bool {
+		return reporting.RecordFilter(a.Store, a.Partners, a.Conversions, p.Binding)
+	})
+}
+
+// Log reads this node's click log as newline-delimited JSON.
+type Log interface {
+	// Last returns the offset of the newest readable record, or 0 if there is none.
+	Last() uint64
+
+	// Read writes up to limit records that follow the given offset, without waiting for new ones.
+	// Each call to w.Write contains only complete lines.
+	Read(ctx context.Context, after uint64, limit int, w io.Writer) error
+
+	// Tail is like Read without a limit, but keeps writing new records until ctx is done.
+	Tail(ctx context.Context, after uint64, w io.Writer) error
+
+	// Only returns a view of the log that is restricted to certain records. It calls newFilter for
+	// each batch of records, so that a filter can cache what it looks up. The filter reports whether
+	// the record with the given payload is included.
+	Only(newFilter func() func(payload []byte) bool) Log
 }

@@ -35,7 +35,7 @@ const (
 	// eraseRoundTimeout limits how long a node may spend on one search of its clicks. An erasure
 	// takes up to two such rounds, and eraseTimeout covers both.
 	eraseRoundTimeout = 10 * time.Minute
-	eraseTimeout      = 2*eraseRoundTimeout + writeTimeout
+	eraseTimeout      = 2*eraseRoundTimeout + WriteTimeout
 
 	// maxEraseKeys limits the total number of click IDs, visitors and IP keys in a client's
 	// request.
@@ -46,7 +46,7 @@ const (
 	// eraseBodyLimit is the maximum size of a request in bytes. It is large because the second
 	// round of an erasure sends the IDs of all matching clicks, and a single address can have many
 	// clicks.
-	eraseBodyLimit = maxFanoutResponse
+	eraseBodyLimit = MaxFanoutResponse
 )
 
 // validateErase trims and lowercases the keys in e. It returns a problem if a key is too short or
@@ -72,63 +72,63 @@ func validateErase(e *api.EraseRequest, limit int) error {
 
 // eraseClicks orders an erasure and responds with its receipt. If the request comes from another
 // node, only local records are erased; see eraseWithoutOrder.
-func (s *Server) eraseClicks(w *response, r *request) error {
+func (a *ClicksAPI) eraseClicks(w *Response, r *Request) error {
 	var in api.EraseRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	limit := maxEraseKeys
-	if r.caller.forwardedBy != "" {
+	if r.Caller.ForwardedBy != "" {
 		limit = math.MaxInt
 	}
 	if err := validateErase(&in, limit); err != nil {
 		return err
 	}
-	if r.caller.forwardedBy != "" {
-		local, err := s.eraseLocal(r.Context(), in)
+	if r.Caller.ForwardedBy != "" {
+		local, err := a.eraseLocal(r.Context(), in)
 		if err != nil {
 			return err
 		}
-		return w.json(http.StatusOK, local)
+		return w.JSON(http.StatusOK, local)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), 2*eraseRoundTimeout)
 	defer cancel()
-	receipt, err := s.opts.Erasures.Order(ctx, in, s.author(r).Name)
+	receipt, err := a.Erasures.Order(ctx, in, a.Router.Author(r).Name)
 	if errors.Is(err, raftstore.ErrUpgrade) {
-		receipt, err = s.eraseWithoutOrder(r, in)
+		receipt, err = a.eraseWithoutOrder(r, in)
 	}
 	if err != nil {
 		return err
 	}
-	s.opts.Logger.Info("clicks erased", "by", r.caller.id, "erasure", receipt.ID, "click_ids", len(receipt.ClickIDs), "missing_nodes", receipt.MissingNodes)
-	return w.json(http.StatusOK, receipt)
+	a.Router.Logger.Info("clicks erased", "by", r.Caller.ID, "erasure", receipt.ID, "click_ids", len(receipt.ClickIDs), "missing_nodes", receipt.MissingNodes)
+	return w.JSON(http.StatusOK, receipt)
 }
 
-func (s *Server) listErasures(w *response, _ *request) error {
-	receipts, err := s.opts.Erasures.Receipts()
+func (a *ClicksAPI) listErasures(w *Response, _ *Request) error {
+	receipts, err := a.Erasures.Receipts()
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, map[string]any{"erasures": nonNil(receipts)})
+	return w.JSON(http.StatusOK, map[string]any{"erasures": NonNil(receipts)})
 }
 
-func (s *Server) getErasure(w *response, r *request) error {
-	receipt, err := s.opts.Erasures.Receipt(r.param)
+func (a *ClicksAPI) getErasure(w *Response, r *Request) error {
+	receipt, err := a.Erasures.Receipt(r.Param)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		return api.NewProblem(api.KindNotFound, "there is no erasure %q; want the id of a receipt", api.Clip(r.param))
+		return api.NewProblem(api.KindNotFound, "there is no erasure %q; want the id of a receipt", api.Clip(r.Param))
 	}
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, receipt)
+	return w.JSON(http.StatusOK, receipt)
 }
 
 // eraseWithoutOrder erases the matching records on the nodes that respond, for a cluster in which
 // some members don't support orders. It takes up to two rounds. The first round finds the clicks.
 // The second searches for their click IDs, because a click's conversions may be in another node's
 // log.
-func (s *Server) eraseWithoutOrder(r *request, in api.EraseRequest) (api.EraseReceipt, error) {
-	receipt := api.NewEraseReceipt(s.opts.Now().UTC())
+func (a *ClicksAPI) eraseWithoutOrder(r *Request, in api.EraseRequest) (api.EraseReceipt, error) {
+	receipt := api.NewEraseReceipt(a.Router.Now().UTC())
 	receipt.State = api.ErasurePartial
 	receipt.NotReached = append(receipt.NotReached, "what sinks have received",
 		"the Raft log and snapshots, and the reports and postback logs of older nodes: erase these click IDs again when all nodes are upgraded")
@@ -138,7 +138,7 @@ func (s *Server) eraseWithoutOrder(r *request, in api.EraseRequest) (api.EraseRe
 		ids[id] = true
 	}
 	for range 2 {
-		round, missing, err := s.eraseRound(r, in)
+		round, missing, err := a.eraseRound(r, in)
 		if err != nil {
 			return receipt, err
 		}
@@ -171,29 +171,29 @@ func (s *Server) eraseWithoutOrder(r *request, in api.EraseRequest) (api.EraseRe
 
 // eraseRound erases the matching records on every node once. It returns the results and the IDs of
 // the nodes that failed.
-func (s *Server) eraseRound(r *request, in api.EraseRequest) (round []api.EraseResult, missing []string, err error) {
-	if r.raw, err = json.Marshal(in); err != nil {
+func (a *ClicksAPI) eraseRound(r *Request, in api.EraseRequest) (round []api.EraseResult, missing []string, err error) {
+	if r.Raw, err = json.Marshal(in); err != nil {
 		return nil, nil, err
 	}
 	var local api.EraseResult
 	var localErr error
-	responses, err := s.fanOutWith(r, eraseRoundTimeout, func() { local, localErr = s.eraseLocal(r.Context(), in) })
+	responses, err := a.Router.FanOutWith(r, eraseRoundTimeout, func() { local, localErr = a.eraseLocal(r.Context(), in) })
 	if err == nil {
 		err = localErr
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	round, missing = decodeResponses[api.EraseResult](responses)
+	round, missing = DecodeResponses[api.EraseResult](responses)
 	return append(round, local), missing, nil
 }
 
-func (s *Server) eraseLocal(ctx context.Context, in api.EraseRequest) (api.EraseResult, error) {
+func (a *ClicksAPI) eraseLocal(ctx context.Context, in api.EraseRequest) (api.EraseResult, error) {
 	ctx, cancel := context.WithTimeout(ctx, eraseRoundTimeout)
 	defer cancel()
-	e, err := s.opts.Erasures.EraseLocal(ctx, in)
-	e.Node = s.opts.NodeID
-	e.ClickIDs = nonNil(e.ClickIDs)
-	e.Left = nonNil(e.Left)
+	e, err := a.Erasures.EraseLocal(ctx, in)
+	e.Node = a.Router.NodeID
+	e.ClickIDs = NonNil(e.ClickIDs)
+	e.Left = NonNil(e.Left)
 	return e, err
 }

@@ -16,14 +16,11 @@ import (
 	"turnout/api"
 )
 
-// missingHeader lists the nodes that are missing from a streamed response.
-const missingHeader = "Turnout-Missing-Nodes"
-
 // parseOffsets parses the "after" parameter of a request for all nodes. It holds one offset per
 // node, as in "a:12,b:7".
-func (s *Server) parseOffsets(r *request) (map[string]uint64, error) {
+func (a *ClicksAPI) parseOffsets(r *Request) (map[string]uint64, error) {
 	after := map[string]uint64{}
-	v := r.query.Get("after")
+	v := r.Query.Get("after")
 	if v == "" {
 		return after, nil
 	}
@@ -31,8 +28,8 @@ func (s *Server) parseOffsets(r *request) (map[string]uint64, error) {
 		node, text, _ := strings.Cut(part, ":")
 		n, err := strconv.ParseUint(text, 10, 63)
 		_, twice := after[node]
-		if err != nil || twice || !slices.Contains(s.memberIDs(), node) {
-			return nil, api.NewProblem(api.KindBadParameter, "after: %q: each node has its own offsets; want nodes with theirs, like %s:12", api.Clip(part), s.opts.NodeID).At("after", v)
+		if err != nil || twice || !slices.Contains(a.Router.MemberIDs(), node) {
+			return nil, api.NewProblem(api.KindBadParameter, "after: %q: each node has its own offsets; want nodes with theirs, like %s:12", api.Clip(part), a.Router.NodeID).At("after", v)
 		}
 		after[node] = n
 	}
@@ -42,36 +39,36 @@ func (s *Server) parseOffsets(r *request) (map[string]uint64, error) {
 // mergeClicks responds with the interleaved records of all nodes, preserving each node's order. It
 // calls local to write this node's records, passing a nil offset if the request has none for this
 // node.
-func (s *Server) mergeClicks(w *response, r *request, local func(ctx context.Context, after *uint64, out io.Writer) error) error {
-	after, err := s.parseOffsets(r)
+func (a *ClicksAPI) mergeClicks(w *Response, r *Request, local func(ctx context.Context, after *uint64, out io.Writer) error) error {
+	after, err := a.parseOffsets(r)
 	if err != nil {
 		return err
 	}
-	nodes, err := s.otherNodes(r)
+	nodes, err := a.Router.OtherNodes(r)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	if r.route.endless {
-		defer context.AfterFunc(s.stopping, cancel)()
+	if r.Route.Endless {
+		defer context.AfterFunc(a.Router.Stopping, cancel)()
 	}
-	remote, missing := s.openStreams(ctx, r, nodes, after)
+	remote, missing := a.openStreams(ctx, r, nodes, after)
 	for _, body := range remote {
 		defer body.Close()
 	}
-	localOffset, given := after[s.opts.NodeID]
+	localOffset, given := after[a.Router.NodeID]
 	// An offset beyond the end of this node's log belongs to a different log. See startOffset.
-	foreign := localOffset > s.opts.Clicks.Last()
+	foreign := localOffset > a.Log.Last()
 	if foreign {
-		missing = append(missing, s.opts.NodeID)
+		missing = append(missing, a.Router.NodeID)
 	}
 	if len(missing) > 0 {
-		w.Header().Set(missingHeader, strings.Join(missing, ", "))
+		w.Header().Set(MissingHeader, strings.Join(missing, ", "))
 	}
-	out := &lineMerger{to: w.stream(ndjsonType), ctx: ctx, cancel: cancel, live: r.route.endless}
-	out.to.flush, out.to.check = true, func() error { return s.recheckToken(r.caller) }
-	if err := out.to.open(); err != nil || r.Method == http.MethodHead {
+	out := &lineMerger{to: w.Stream(NDJSONType), ctx: ctx, cancel: cancel, live: r.Route.Endless}
+	out.to.Flush, out.to.Check = true, func() error { return a.Router.Recheck(r.Caller) }
+	if err := out.to.Open(); err != nil || r.Method == http.MethodHead {
 		return err
 	}
 	var all sync.WaitGroup
@@ -93,16 +90,16 @@ func (s *Server) mergeClicks(w *response, r *request, local func(ctx context.Con
 
 // openStreams requests the records of the given nodes in parallel. It returns the response bodies
 // and the IDs of the nodes that failed.
-func (s *Server) openStreams(ctx context.Context, r *request, nodes []string, after map[string]uint64) (open []io.ReadCloser, missing []string) {
+func (a *ClicksAPI) openStreams(ctx context.Context, r *Request, nodes []string, after map[string]uint64) (open []io.ReadCloser, missing []string) {
 	bodies := make([]io.ReadCloser, len(nodes))
 	var all sync.WaitGroup
 	for i, node := range nodes {
-		q := r.queryFor(node)
+		q := r.QueryFor(node)
 		q.Del("after")
 		if n, ok := after[node]; ok {
 			q.Set("after", strconv.FormatUint(n, 10))
 		}
-		all.Go(func() { bodies[i] = s.openStream(ctx, r, node, q) })
+		all.Go(func() { bodies[i] = a.openStream(ctx, r, node, q) })
 	}
 	all.Wait()
 	for i, b := range bodies {
@@ -116,14 +113,14 @@ func (s *Server) openStreams(ctx context.Context, r *request, nodes []string, af
 }
 
 // openStream requests one node's records. It returns nil unless the node responds with 200 in time.
-func (s *Server) openStream(ctx context.Context, r *request, node string, q url.Values) io.ReadCloser {
+func (a *ClicksAPI) openStream(ctx context.Context, r *Request, node string, q url.Values) io.ReadCloser {
 	ctx, cancel := context.WithCancel(ctx)
-	out, err := s.newPeerRequest(ctx, r, q.Encode(), nil)
+	out, err := a.Router.NewPeerRequest(ctx, r, q.Encode(), nil)
 	if err != nil {
 		cancel()
 		return nil
 	}
-	res, err := s.getFromPeer(node, out, cancel)
+	res, err := a.Router.GetFromPeer(node, out, cancel)
 	if err == nil && res.StatusCode == http.StatusOK {
 		return &streamBody{res.Body, cancel}
 	}
@@ -148,7 +145,7 @@ func (b *streamBody) Close() error {
 // A lineMerger serializes the writes of several sources to one response. Each Write must consist of
 // complete lines.
 type lineMerger struct {
-	to     *stream
+	to     *Stream
 	ctx    context.Context    // shared by all sources
 	cancel context.CancelFunc // cancels ctx
 	// live is true if the response follows the logs as they grow, so the sources do not normally
@@ -185,11 +182,11 @@ func (m *lineMerger) sourceDone(err error) {
 	m.cancel()
 }
 
-// maxLineSize is the maximum size in bytes of a line from another node.
-const maxLineSize = 1 << 20
+// MaxLineSize is the maximum size in bytes of a line from another node.
+const MaxLineSize = 1 << 20
 
 // copyLines is like [io.Copy], but writes only complete lines. It fails if a line exceeds
-// maxLineSize or the input ends within a line.
+// MaxLineSize or the input ends within a line.
 func copyLines(to io.Writer, from io.Reader) error {
 	buf, n := make([]byte, 64<<10), 0
 	for {
@@ -210,10 +207,10 @@ func copyLines(to io.Writer, from io.Reader) error {
 			return nil
 		case err != nil:
 			return err
-		case n == maxLineSize:
-			return fmt.Errorf("a line is longer than %d bytes", maxLineSize)
+		case n == MaxLineSize:
+			return fmt.Errorf("a line is longer than %d bytes", MaxLineSize)
 		case n == len(buf):
-			buf = append(buf, make([]byte, min(len(buf), maxLineSize-len(buf)))...)
+			buf = append(buf, make([]byte, min(len(buf), MaxLineSize-len(buf)))...)
 		}
 	}
 }

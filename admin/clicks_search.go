@@ -43,9 +43,9 @@ func validateSearch(q *api.ClickSearch) error {
 // searchClicks finds a person's clicks on all nodes. The criteria are in the body rather than the
 // URL, so that they don't appear in the logs of proxies. If the request comes from another node,
 // only local records are searched.
-func (s *Server) searchClicks(w *response, r *request) (err error) {
+func (a *ClicksAPI) searchClicks(w *Response, r *Request) (err error) {
 	var q api.ClickSearch
-	if err := r.decode(w, &q); err != nil {
+	if err := r.Decode(w, &q); err != nil {
 		return err
 	}
 	if err := validateSearch(&q); err != nil {
@@ -53,27 +53,27 @@ func (s *Server) searchClicks(w *response, r *request) (err error) {
 	}
 	var found api.FoundClicks
 	var localErr error
-	var responses []nodeResponse
-	local := func() { found.Clicks, localErr = s.opts.Erasures.Find(r.Context(), q) }
-	if r.caller.forwardedBy != "" {
+	var responses []NodeResponse
+	local := func() { found.Clicks, localErr = a.Erasures.Find(r.Context(), q) }
+	if r.Caller.ForwardedBy != "" {
 		local()
-	} else if r.raw, err = json.Marshal(q); err == nil {
-		responses, err = s.fanOutWith(r, eraseRoundTimeout, local)
+	} else if r.Raw, err = json.Marshal(q); err == nil {
+		responses, err = a.Router.FanOutWith(r, eraseRoundTimeout, local)
 	}
 	if err = cmp.Or(err, localErr); err != nil {
 		return err
 	}
-	others, missing := decodeResponses[api.FoundClicks](responses)
+	others, missing := DecodeResponses[api.FoundClicks](responses)
 	for _, other := range others {
 		found.Clicks, found.More = append(found.Clicks, other.Clicks...), found.More || other.More
 	}
 	// A click may be in a log and in its copy. Prefer a click with a record to one without.
-	smallsort.Stable(found.Clicks, func(a, b api.FoundClick) int { return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(b.Node, a.Node)) })
-	found.Clicks = slices.CompactFunc(found.Clicks, func(a, b api.FoundClick) bool { return a.ID == b.ID })
-	smallsort.Stable(found.Clicks, func(a, b api.FoundClick) int { return b.Time.Compare(a.Time) })
+	smallsort.Stable(found.Clicks, func(x, y api.FoundClick) int { return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(y.Node, x.Node)) })
+	found.Clicks = slices.CompactFunc(found.Clicks, func(x, y api.FoundClick) bool { return x.ID == y.ID })
+	smallsort.Stable(found.Clicks, func(x, y api.FoundClick) int { return y.Time.Compare(x.Time) })
 	if len(found.Clicks) > q.Limit {
 		found.Clicks, found.More = found.Clicks[:q.Limit], true
 	}
-	found.Clicks, found.MissingNodes = nonNil(found.Clicks), missing
-	return w.json(http.StatusOK, found)
+	found.Clicks, found.MissingNodes = NonNil(found.Clicks), missing
+	return w.JSON(http.StatusOK, found)
 }

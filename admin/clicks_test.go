@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
@@ -118,7 +117,7 @@ func TestTailEndsWithItsToken(t *testing.T) {
 
 func TestTailEndsWithItsAdminToken(t *testing.T) {
 	tokens := &revocableAdminTokens{fixedAdminTokens: fixedAdminTokens{rootToken}}
-	a := newTestServer(t, func(o *admin.Options) { o.AdminTokens = tokens })
+	a := newTestServer(t, func(o *options) { o.AdminTokens = tokens })
 	res, err := a.client.Do(a.request(t.Context(), call{method: "GET", path: "/v1/clicks/tail"}))
 	if err != nil {
 		t.Fatal(err)

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/http"
 	"strconv"
@@ -40,12 +39,12 @@ const (
 	roleReplica = "replica"
 )
 
-func (s *Server) getCluster(w *response, r *request) error {
-	c := s.opts.Cluster()
-	c.Nodes = nonNil(c.Nodes)
-	c.Warnings = nonNil(c.Warnings)
-	c.Alerts = s.visibleAlerts(r, c.Alerts)
-	return w.json(http.StatusOK, c)
+func (a *ClusterAPI) getCluster(w *Response, r *Request) error {
+	c := a.Node.Status()
+	c.Nodes = NonNil(c.Nodes)
+	c.Warnings = NonNil(c.Warnings)
+	c.Alerts = a.visibleAlerts(r, c.Alerts)
+	return w.JSON(http.StatusOK, c)
 }
 
 // A joinTokenRequest is the optional body of POST /v1/cluster/join-tokens.
@@ -54,12 +53,12 @@ type joinTokenRequest struct {
 	TTL  *string `json:"ttl"`
 }
 
-func (s *Server) createJoinToken(w *response, r *request) error {
+func (a *ClusterAPI) createJoinToken(w *Response, r *Request) error {
 	var in joinTokenRequest
-	if err := r.decodeOptional(w, &in); err != nil {
+	if err := r.DecodeOptional(w, &in); err != nil {
 		return err
 	}
-	uses, ttl := valueOr(in.Uses, 1), defaultJoinTokenTTL
+	uses, ttl := ValueOr(in.Uses, 1), defaultJoinTokenTTL
 	if uses < 1 || uses > raftstore.MaxJoinUses {
 		return api.NewProblem(api.KindInvalid, "uses: want 1 to %d", raftstore.MaxJoinUses).At("uses", strconv.Itoa(uses))
 	}
@@ -69,19 +68,19 @@ func (s *Server) createJoinToken(w *response, r *request) error {
 			return api.NewProblem(api.KindInvalid, "ttl: want a duration like 15m or 7d, of 1m to 7d").At("ttl", *in.TTL)
 		}
 	}
-	text, t, err := s.opts.NewJoinToken()
+	text, t, err := a.Node.NewJoinToken()
 	if err != nil {
 		return err
 	}
-	t.Uses, t.ExpiresAt = uses, s.opts.Now().Add(ttl).UTC().Truncate(time.Second)
-	ctx, cancel := r.writeContext()
+	t.Uses, t.ExpiresAt = uses, a.Router.Now().Add(ttl).UTC().Truncate(time.Second)
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Store.CreateJoinToken(ctx, t)
+	index, err := a.Store.CreateJoinToken(ctx, t)
 	if err != nil {
-		return markOutcomeUnknown(err)
+		return MarkOutcomeUnknown(err)
 	}
-	w.raiseIndex(index)
-	return w.json(http.StatusCreated, api.JoinToken{Token: text, Uses: uses, ExpiresAt: t.ExpiresAt})
+	w.RaiseIndex(index)
+	return w.JSON(http.StatusCreated, api.JoinToken{Token: text, Uses: uses, ExpiresAt: t.ExpiresAt})
 }
 
 // A joinRequest is the body of POST /v1/cluster/join.
@@ -92,7 +91,7 @@ type joinRequest struct {
 }
 
 func (in *joinRequest) validate() (api.JoinRequest, error) {
-	j := api.JoinRequest{Address: in.Address, Token: in.Token, Role: valueOr(in.Role, roleVoter)}
+	j := api.JoinRequest{Address: in.Address, Token: in.Token, Role: ValueOr(in.Role, roleVoter)}
 	host, port, err := net.SplitHostPort(j.Address)
 	number, portErr := strconv.ParseUint(port, 10, 16)
 	switch {
@@ -107,49 +106,40 @@ func (in *joinRequest) validate() (api.JoinRequest, error) {
 }
 
 // joinCluster makes this node a member of another cluster. The node must have no data of its own.
-func (s *Server) joinCluster(w *response, r *request) error {
+func (a *ClusterAPI) joinCluster(w *Response, r *Request) error {
 	var in joinRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	j, err := in.validate()
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	joined, err := s.opts.Join(ctx, j)
+	joined, err := a.Node.Join(ctx, j)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFresh):
 		return api.NewProblem(api.KindNotFresh, "%s; nothing was changed", err)
 	case err != nil:
-		return markOutcomeUnknown(err)
+		return MarkOutcomeUnknown(err)
 	}
-	return w.json(http.StatusOK, joined)
-}
-
-// markOutcomeUnknown wraps a timeout in [raftstore.ErrOutcomeUnknown]. Otherwise toProblem would
-// report a write that timed out as a stale read.
-func markOutcomeUnknown(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, api.ErrCannotJoin) {
-		return fmt.Errorf("%w: %w", raftstore.ErrOutcomeUnknown, err)
-	}
-	return err
+	return w.JSON(http.StatusOK, joined)
 }
 
 // removeNode removes a node. Unless the "force" parameter is set, a node that responds first hands
 // its click data and its refused postbacks over to the others.
-func (s *Server) removeNode(w *response, r *request) error {
-	force, err := r.bool("force")
+func (a *ClusterAPI) removeNode(w *Response, r *Request) error {
+	force, err := r.Bool("force")
 	if err != nil {
 		return err
 	}
 	if !force {
 		ctx, cancel := context.WithTimeout(r.Context(), handOverTimeout)
 		defer cancel()
-		err := s.opts.Datasets.HandOver(ctx, r.param)
+		err := a.Datasets.HandOver(ctx, r.Param)
 		if err == nil {
-			err = s.opts.Postbacks.HandOver(ctx, r.param)
+			err = a.Postbacks.HandOver(ctx, r.Param)
 		}
 		if errors.Is(err, api.ErrHandOver) {
 			return api.NewProblem(api.KindBusy, "%s; the node was not removed: repeat the call later, or add force=true to remove it without waiting", err).Retry(time.Second)
@@ -158,26 +148,26 @@ func (s *Server) removeNode(w *response, r *request) error {
 			return err
 		}
 	}
-	return s.changeNode(w, r, s.opts.Store.Remove)
+	return a.changeNode(w, r, a.Store.Remove)
 }
 
-func (s *Server) promoteNode(w *response, r *request) error {
-	return s.changeNode(w, r, s.opts.Store.Promote)
+func (a *ClusterAPI) promoteNode(w *Response, r *Request) error {
+	return a.changeNode(w, r, a.Store.Promote)
 }
 
-func (s *Server) demoteNode(w *response, r *request) error {
-	return s.changeNode(w, r, s.opts.Store.Demote)
+func (a *ClusterAPI) demoteNode(w *Response, r *Request) error {
+	return a.changeNode(w, r, a.Store.Demote)
 }
 
 // changeNode applies a membership change to the node named in the path.
-func (s *Server) changeNode(w *response, r *request, change func(ctx context.Context, id string) (uint64, error)) error {
-	ctx, cancel := r.writeContext()
+func (a *ClusterAPI) changeNode(w *Response, r *Request, change func(ctx context.Context, id string) (uint64, error)) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := change(ctx, r.param)
+	index, err := change(ctx, r.Param)
 	if err != nil {
-		return markOutcomeUnknown(err)
+		return MarkOutcomeUnknown(err)
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }
 
 // A transferRequest is the optional body of POST /v1/cluster/transfer.
@@ -185,24 +175,28 @@ type transferRequest struct {
 	To string `json:"to"` // ID of the new leader; if empty, the store picks a voter
 }
 
-func (s *Server) transferLeadership(w *response, r *request) error {
+func (a *ClusterAPI) transferLeadership(w *Response, r *Request) error {
 	var in transferRequest
-	if err := r.decodeOptional(w, &in); err != nil {
+	if err := r.DecodeOptional(w, &in); err != nil {
 		return err
 	}
-	return s.changeCluster(w, r, func(ctx context.Context) error { return s.opts.Store.Transfer(ctx, in.To) })
+	return a.changeCluster(w, r, func(ctx context.Context) error { return a.Store.Transfer(ctx, in.To) })
 }
 
-func (s *Server) rotateCA(w *response, r *request) error {
-	return s.changeCluster(w, r, s.opts.RotateCA)
+func (a *ClusterAPI) rotateCA(w *Response, r *Request) error {
+	return a.changeCluster(w, r, a.Node.RotateCA)
 }
 
 // changeCluster runs a cluster operation that does not return a Raft index.
-func (s *Server) changeCluster(w *response, r *request, change func(ctx context.Context) error) error {
-	ctx, cancel := r.writeContext()
+func (a *ClusterAPI) changeCluster(w *Response, r *Request, change func(ctx context.Context) error) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
 	if err := change(ctx); err != nil {
-		return markOutcomeUnknown(err)
+		return MarkOutcomeUnknown(err)
 	}
-	return w.noContent(s.opts.Store.AppliedIndex())
+	return w.NoContent(a.Store.AppliedIndex())
+}
+
+func (a *ClusterAPI) getPropagation(w *Response, _ *Request) error {
+	return w.JSON(http.StatusOK, a.Router.PropagationSummary())
 }

@@ -24,34 +24,34 @@ import (
 //go:embed console
 var consoleFiles embed.FS
 
-// consoleCSP is the console's Content-Security-Policy. It allows only resources from this node.
-const consoleCSP = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+// SecurityPolicy is the console's Content-Security-Policy. It allows only resources from this node.
+const SecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
 
 // console serves the console's page and static files.
-func (s *Server) console(w *response, r *request) error {
+func (a *ConsoleAPI) console(w *Response, r *Request) error {
 	// A request for another version gets the current file, so that response must not be cached for good.
-	file, versioned := strings.CutPrefix(r.param, consoleVersion()+"/")
+	file, versioned := strings.CutPrefix(r.Param, consoleVersion()+"/")
 	if !versioned && strings.HasPrefix(file, "@") {
 		_, file, _ = strings.Cut(file, "/")
 	}
 	name := path.Join("console", path.Clean("/"+file))
-	if r.param == "" {
+	if r.Param == "" {
 		name = "console/index.html"
 	}
-	if onPartnerPage(r.Request) {
-		if r.param == "" {
+	if OnPartnerPage(r.Request) {
+		if r.Param == "" {
 			name = partnerPageIndex
 		}
 		if !partnerPageFiles()[name] {
-			return errNotOnPartnerPage()
+			return ErrNotOnPartnerPage()
 		}
 	}
-	return s.serveConsoleFile(w, r, name, versioned)
+	return a.serveConsoleFile(w, r, name, versioned)
 }
 
 // reference serves the page of the API reference, which renders openapi.yaml.
-func (s *Server) reference(w *response, r *request) error {
-	return s.serveConsoleFile(w, r, "console/reference/index.html", false)
+func (a *ConsoleAPI) reference(w *Response, r *Request) error {
+	return a.serveConsoleFile(w, r, "console/reference/index.html", false)
 }
 
 // consoleVersion returns a path element that changes with any file of the console. Pages load their
@@ -76,23 +76,23 @@ var consoleVersion = sync.OnceValue(func() string {
 const demoNotice = `<aside class="demo-notice" aria-label="Demo">Demo: all data is fictional</aside>`
 
 // serveConsoleFile responds with an embedded file. versioned specifies that its URL has the current version.
-func (s *Server) serveConsoleFile(w *response, r *request, name string, versioned bool) error {
+func (a *ConsoleAPI) serveConsoleFile(w *Response, r *Request, name string, versioned bool) error {
 	b, err := fs.ReadFile(consoleFiles, name)
 	if page, ok := strings.CutPrefix(name, "console/manual/"); ok {
 		b, err = fs.ReadFile(docs.Manual, page)
 		versioned = false // The console's version doesn't cover the manual.
 	}
 	if err != nil {
-		return api.NewProblem(api.KindNoSuchPath, "the console has no file %q", api.Clip(r.param))
+		return api.NewProblem(api.KindNoSuchPath, "the console has no file %q", api.Clip(r.Param))
 	}
 	if path.Ext(name) == ".html" {
 		b = bytes.ReplaceAll(b, []byte(`="console/`), []byte(`="console/`+consoleVersion()+"/"))
-		if s.opts.Demo {
+		if a.Demo {
 			b = bytes.Replace(b, []byte("</html>"), []byte(demoNotice+"</html>"), 1)
 		}
 	}
 	h := w.Header()
-	h.Set("Content-Security-Policy", consoleCSP)
+	h.Set("Content-Security-Policy", SecurityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cache-Control", "no-cache") // revalidate with the ETag
@@ -130,10 +130,6 @@ func compressConsoleFile(name string, content []byte) []byte {
 	return b.Bytes()
 }
 
-func errNotOnPartnerPage() error {
-	return api.NewProblem(api.KindNoSuchPath, "this host serves only the partner page")
-}
-
 const partnerPageIndex = "console/portal/index.html"
 
 // fileReference matches an import of a module, or a reference to a file in a page or an element.
@@ -157,17 +153,14 @@ var partnerPageFiles = sync.OnceValue(func() map[string]bool {
 	return files
 })
 
-//go:embed openapi.yaml
-var openapiYAML []byte
-
-func (s *Server) openapi(w *response, r *request) error {
+func (a *ConsoleAPI) openapi(w *Response, r *Request) error {
 	h := w.Header()
 	h.Set("Content-Type", "application/yaml")
 	if strings.Contains(r.Header.Get("Accept"), "text/html") {
 		h.Set("Content-Type", "text/plain; charset=utf-8") // browsers would download YAML
 	}
 	h.Set("Vary", "Accept")
-	h.Set("Content-Length", strconv.Itoa(len(openapiYAML)))
-	_, err := w.Write(openapiYAML)
+	h.Set("Content-Length", strconv.Itoa(len(a.Spec)))
+	_, err := w.Write(a.Spec)
 	return err
 }

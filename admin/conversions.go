@@ -40,42 +40,42 @@ const noPartner = "(none)"
 const maxConversionPage = 1000
 
 // listConversions responds with a page of the ledger, or with a file of all matching conversions.
-func (s *Server) listConversions(w *response, r *request) error {
-	q, err := s.parseConversionQuery(r)
+func (a *SalesAPI) listConversions(w *Response, r *Request) error {
+	q, err := a.parseConversionQuery(r)
 	if err != nil {
 		return err
 	}
-	withTotals, err := r.bool("totals")
+	withTotals, err := r.Bool("totals")
 	if err != nil {
 		return err
 	}
-	if format := cmp.Or(r.query.Get("format"), "json"); format != "json" {
+	if format := cmp.Or(r.Query.Get("format"), "json"); format != "json" {
 		if withTotals {
-			return api.NewProblem(api.KindBadParameter, "totals: only the format json has totals").At("totals", r.query.Get("totals"))
+			return api.NewProblem(api.KindBadParameter, "totals: only the format json has totals").At("totals", r.Query.Get("totals"))
 		}
-		return s.exportConversions(w, r, q, format)
+		return a.exportConversions(w, r, q, format)
 	}
-	limit, err := r.number("limit", 1, maxConversionPage, 100)
+	limit, err := r.Number("limit", 1, maxConversionPage, 100)
 	if err != nil {
 		return err
 	}
-	if err := s.awaitLedger(r); err != nil {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return err
 	}
-	page, err := s.conversionPage(r, q, r.query.Get("cursor"), int(limit))
+	page, err := a.conversionPage(r, q, r.Query.Get("cursor"), int(limit))
 	if err == nil && withTotals {
-		page.Totals, err = s.conversionTotals(r, q)
+		page.Totals, err = a.conversionTotals(r, q)
 	}
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, page)
+	return w.JSON(http.StatusOK, page)
 }
 
-// awaitLedger waits briefly for new conversions to be attributed. It returns a problem if the
+// AwaitLedger waits briefly for new conversions to be attributed. It returns a problem if the
 // ledger doesn't hold all conversions yet, so that a partial list is never taken for a complete one.
-func (s *Server) awaitLedger(r *request) error {
-	state, err := s.opts.Conversions.AwaitLedger(r.Context())
+func AwaitLedger(r *Request, ledger Conversions) error {
+	state, err := ledger.AwaitLedger(r.Context())
 	switch {
 	case err != nil || state == conversions.LedgerComplete:
 		return err
@@ -91,51 +91,51 @@ type conversionQuery struct {
 	zone   *time.Location
 }
 
-func (s *Server) parseConversionQuery(r *request) (q conversionQuery, err error) {
-	f, now := &q.filter, s.opts.Now()
-	if q.zone, err = r.zone(); err != nil {
+func (a *SalesAPI) parseConversionQuery(r *Request) (q conversionQuery, err error) {
+	f, now := &q.filter, a.Router.Now()
+	if q.zone, err = ZoneParam(r); err != nil {
 		return q, err
 	}
-	if f.Since, err = r.reportTime("since", q.zone, now); err != nil {
+	if f.Since, err = ReportTime(r, "since", q.zone, now); err != nil {
 		return q, err
 	}
-	if f.Until, err = r.reportTime("until", q.zone, now); err != nil {
+	if f.Until, err = ReportTime(r, "until", q.zone, now); err != nil {
 		return q, err
 	}
 	if !f.Until.IsZero() && !f.Since.Before(f.Until) {
-		return q, api.NewProblem(api.KindBadParameter, "until: want a time after since").At("until", r.query.Get("until"))
+		return q, api.NewProblem(api.KindBadParameter, "until: want a time after since").At("until", r.Query.Get("until"))
 	}
-	if name := r.query.Get("status"); name != "" {
+	if name := r.Query.Get("status"); name != "" {
 		if f.Status, err = conversions.ParseStatus(name); err != nil {
 			return q, api.NewProblem(api.KindBadParameter, "status: is %q, want lead, sale or rejected", api.Clip(name)).At("status", name)
 		}
 	}
-	if f.Partner = r.query.Get("partner"); f.Partner == noPartner {
+	if f.Partner = r.Query.Get("partner"); f.Partner == noPartner {
 		f.Partner, f.NoPartner = "", true
 	}
-	f.Order, f.ClickID = r.query.Get("txid"), strings.ToLower(r.query.Get("click_id"))
-	if err := s.parseSearch(r, f); err != nil {
+	f.Order, f.ClickID = r.Query.Get("txid"), strings.ToLower(r.Query.Get("click_id"))
+	if err := a.parseSearch(r, f); err != nil {
 		return q, err
 	}
-	f.Store = r.query.Get("store")
-	if f.InReview, err = r.bool("held"); err != nil {
+	f.Store = r.Query.Get("store")
+	if f.InReview, err = r.Bool("held"); err != nil {
 		return q, err
 	}
-	f.Links, err = s.parseLinkSelection(r)
+	f.Links, err = a.parseLinkSelection(r)
 	return q, err
 }
 
 // parseSearch adds the parameter search to f: as a click ID if that click has a conversion, and otherwise
 // as an order number.
-func (s *Server) parseSearch(r *request, f *conversions.Filter) error {
-	text := strings.TrimSpace(r.query.Get("search"))
+func (a *SalesAPI) parseSearch(r *Request, f *conversions.Filter) error {
+	text := strings.TrimSpace(r.Query.Get("search"))
 	if text == "" {
 		return nil
 	}
 	if f.Order+f.ClickID != "" {
 		return api.NewProblem(api.KindBadParameter, "search: can't be combined with txid or click_id").At("search", text)
 	}
-	entries, err := s.opts.Conversions.ConversionsOfClick(strings.ToLower(text))
+	entries, err := a.Conversions.ConversionsOfClick(strings.ToLower(text))
 	if len(entries) > 0 {
 		f.ClickID = strings.ToLower(text)
 	} else {
@@ -147,37 +147,37 @@ func (s *Server) parseSearch(r *request, f *conversions.Filter) error {
 // parseLinkSelection returns a function that reports whether the link with a given number matches
 // the parameters link, slug, prefix, tag and domain. It returns nil if they are all absent. As in
 // reports, the parameters apply to links as they are now, and a deleted link matches none.
-func (s *Server) parseLinkSelection(r *request) (selects func(number uint64) bool, err error) {
-	q := reporting.Query{Tag: r.query.Get("tag")}
-	if q.Slugs, err = r.slugs(); err != nil {
+func (a *SalesAPI) parseLinkSelection(r *Request) (selects func(number uint64) bool, err error) {
+	q := reporting.Query{Tag: r.Query.Get("tag")}
+	if q.Slugs, err = SlugParams(r); err != nil {
 		return nil, err
 	}
-	if r.caller.partner() != "" {
-		q.Binding = r.caller.binding // hides the tags that aren't the partner's
+	if r.Caller.Partner() != "" {
+		q.Binding = r.Caller.Binding // hides the tags that aren't the partner's
 	}
-	if q.Domain, err = r.domain(); err != nil {
+	if q.Domain, err = r.Domain(); err != nil {
 		return nil, err
 	}
-	if q.Prefix, err = r.slugPrefix(); err != nil {
+	if q.Prefix, err = PrefixParam(r); err != nil {
 		return nil, err
 	}
-	name := r.query.Get("link")
+	name := r.Query.Get("link")
 	if name+q.Tag+q.Domain+q.Prefix == "" && len(q.Slugs) == 0 {
 		return nil, nil
 	}
 	return func(number uint64) bool {
-		l, err := s.opts.Store.LinkByNumber(number)
+		l, err := a.Store.LinkByNumber(number)
 		return err == nil && q.SelectsLink(l) && (name == "" || name == l.Slug || name == "/"+l.Slug || name == l.Domain+"/"+l.Slug)
 	}, nil
 }
 
 // conversionPage returns up to limit conversions that match q and that the caller may see.
-func (s *Server) conversionPage(r *request, q conversionQuery, cursor string, limit int) (salesapi.ConversionPage, error) {
-	page, view := salesapi.ConversionPage{Conversions: []salesapi.Conversion{}}, s.newConversionView(r)
+func (a *SalesAPI) conversionPage(r *Request, q conversionQuery, cursor string, limit int) (salesapi.ConversionPage, error) {
+	page, view := salesapi.ConversionPage{Conversions: []salesapi.Conversion{}}, a.newConversionView(r)
 	if !view.restrict(&q.filter, r) {
 		return page, nil
 	}
-	entries, next, err := s.opts.Conversions.ListConversions(r.Context(), q.filter, cursor, limit)
+	entries, next, err := a.Conversions.ListConversions(r.Context(), q.filter, cursor, limit)
 	for i := range entries {
 		page.Conversions = append(page.Conversions, view.describe(&entries[i]))
 	}
@@ -188,10 +188,10 @@ func (s *Server) conversionPage(r *request, q conversionQuery, cursor string, li
 }
 
 // conversionTotals sums up the conversions that match q and that the caller may see.
-func (s *Server) conversionTotals(r *request, q conversionQuery) (_ *salesapi.ConversionTotals, err error) {
+func (a *SalesAPI) conversionTotals(r *Request, q conversionQuery) (_ *salesapi.ConversionTotals, err error) {
 	t := new(conversions.Totals)
-	if s.newConversionView(r).restrict(&q.filter, r) {
-		if t, err = s.opts.Conversions.SumConversions(r.Context(), q.filter); err != nil {
+	if a.newConversionView(r).restrict(&q.filter, r) {
+		if t, err = a.Conversions.SumConversions(r.Context(), q.filter); err != nil {
 			return nil, err
 		}
 	}
@@ -199,8 +199,8 @@ func (s *Server) conversionTotals(r *request, q conversionQuery) (_ *salesapi.Co
 		Leads: t.Count(conversions.Lead), Sales: t.Count(conversions.Sale), Rejected: t.Count(conversions.Rejected),
 		Revenue: formatAmounts(t.Revenue()), PendingRevenue: formatAmounts(t.Pending()), Commission: formatAmounts(t.Commission()),
 	}
-	if r.caller.binding.PartnerName() == "" {
-		settings, _ := s.opts.Store.SettingsWithRevision()
+	if r.Caller.Binding.PartnerName() == "" {
+		settings, _ := a.Store.SettingsWithRevision()
 		totals.Converted = reporting.ConvertTotals(totals, settings.ConversionSettings())
 	}
 	return totals, nil
@@ -215,21 +215,21 @@ func formatAmounts(amounts map[string]money.Decimal) map[string]string {
 }
 
 // getConversion responds with one conversion and its versions.
-func (s *Server) getConversion(w *response, r *request) error {
-	view := s.newConversionView(r)
-	e, err := s.requestedConversion(r, view)
+func (a *SalesAPI) getConversion(w *Response, r *Request) error {
+	view := a.newConversionView(r)
+	e, err := a.requestedConversion(r, view)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, view.describeWithVersions(e))
+	return w.JSON(http.StatusOK, view.describeWithVersions(e))
 }
 
 // conversionsOf returns the conversions of a click that are visible in view.
-func (s *Server) conversionsOf(r *request, view *conversionView, clickID string) ([]conversions.Entry, error) {
-	if err := s.awaitLedger(r); err != nil {
+func (a *SalesAPI) conversionsOf(r *Request, view *conversionView, clickID string) ([]conversions.Entry, error) {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return nil, err
 	}
-	entries, err := s.opts.Conversions.ConversionsOfClick(strings.ToLower(clickID))
+	entries, err := a.Conversions.ConversionsOfClick(strings.ToLower(clickID))
 	return slices.DeleteFunc(entries, func(e conversions.Entry) bool {
 		return e.Current().Withdrawn || !view.viewer.Sees(e.Link, e.Tags, e.Partner)
 	}), err
@@ -252,20 +252,20 @@ func findOrder(entries []conversions.Entry, txID string) *conversions.Entry {
 
 // requestedConversion returns the conversion that the click ID in the path and the txid parameter
 // identify. The parameter is optional if the click has only one conversion.
-func (s *Server) requestedConversion(r *request, view *conversionView) (*conversions.Entry, error) {
-	entries, err := s.conversionsOf(r, view, r.param)
-	txID := r.query.Get("txid")
-	if err == nil && len(entries) == 0 && txID != "" && r.caller.partner() != "" {
-		entries, err = s.conversionsOfHiddenClick(r, view, txID)
+func (a *SalesAPI) requestedConversion(r *Request, view *conversionView) (*conversions.Entry, error) {
+	entries, err := a.conversionsOf(r, view, r.Param)
+	txID := r.Query.Get("txid")
+	if err == nil && len(entries) == 0 && txID != "" && r.Caller.Partner() != "" {
+		entries, err = a.conversionsOfHiddenClick(r, view, txID)
 	}
 	switch {
 	case err != nil:
 		return nil, err
 	case len(entries) == 0:
-		return nil, api.NewProblem(api.KindNotFound, "the click %q has no conversion", api.Clip(r.param)).At("click_id", r.param)
-	case !r.query.Has("txid") && len(entries) == 1:
+		return nil, api.NewProblem(api.KindNotFound, "the click %q has no conversion", api.Clip(r.Param)).At("click_id", r.Param)
+	case !r.Query.Has("txid") && len(entries) == 1:
 		return &entries[0], nil
-	case !r.query.Has("txid"):
+	case !r.Query.Has("txid"):
 		return nil, api.NewProblem(api.KindBadParameter, "txid: the click has %d conversions; want the order number of one, such as %q", len(entries), entries[0].OrderNumber()).At("txid", "")
 	}
 	if e := findOrder(entries, txID); e != nil {
@@ -276,32 +276,32 @@ func (s *Server) requestedConversion(r *request, view *conversionView) (*convers
 
 // conversionsOfHiddenClick returns the partner's conversion with the given order number, if the path has the
 // placeholder of its click ID; see [conversions.HideClickID].
-func (s *Server) conversionsOfHiddenClick(r *request, view *conversionView, order string) ([]conversions.Entry, error) {
+func (a *SalesAPI) conversionsOfHiddenClick(r *Request, view *conversionView, order string) ([]conversions.Entry, error) {
 	f := conversions.Filter{Order: order}
 	view.restrict(&f, r)
-	entries, _, err := s.opts.Conversions.ListConversions(r.Context(), f, "", maxConversionPage)
-	return slices.DeleteFunc(entries, func(e conversions.Entry) bool { return conversions.HideClickID(e.ClickID, e.OrderNumber()) != r.param }), err
+	entries, _, err := a.Conversions.ListConversions(r.Context(), f, "", maxConversionPage)
+	return slices.DeleteFunc(entries, func(e conversions.Entry) bool { return conversions.HideClickID(e.ClickID, e.OrderNumber()) != r.Param }), err
 }
 
 // A conversionView converts ledger entries to what one caller may see of them. It caches links, so
 // it should be used for only one page.
 type conversionView struct {
-	store  Store
+	store  SalesStore
 	viewer *conversions.Viewer   // nil unless the caller's token is bound to links
 	links  map[uint64]*link.Link // by number; nil for a deleted link
 }
 
-func (s *Server) newConversionView(r *request) *conversionView {
-	return &conversionView{store: s.opts.Store, viewer: reporting.NewViewer(s.opts.Store, s.opts.Partners, r.caller.binding), links: map[uint64]*link.Link{}}
+func (a *SalesAPI) newConversionView(r *Request) *conversionView {
+	return &conversionView{store: a.Store, viewer: reporting.NewViewer(a.Store, a.Partners, r.Caller.Binding), links: map[uint64]*link.Link{}}
 }
 
 // restrict limits f to the conversions that the caller may see. It returns false if f names a partner
 // that is hidden, because a bound token must not find out which other partners exist.
-func (v *conversionView) restrict(f *conversions.Filter, r *request) bool {
+func (v *conversionView) restrict(f *conversions.Filter, r *Request) bool {
 	if f.Partner != "" && !v.showsPartner(f.Partner) {
 		return false
 	}
-	f.Viewer, f.Partner = v.viewer, cmp.Or(f.Partner, r.caller.partner())
+	f.Viewer, f.Partner = v.viewer, cmp.Or(f.Partner, r.Caller.Partner())
 	return true
 }
 

@@ -16,106 +16,106 @@ import (
 )
 
 // reviewConversion approves or rejects a commission that is held for review.
-func (s *Server) reviewConversion(w *response, r *request) error {
+func (a *SalesAPI) reviewConversion(w *Response, r *Request) error {
 	var in struct {
 		Decision string `json:"decision"`
 	}
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	decision, known := map[string]conversions.Decision{salesapi.ReviewApproved: conversions.Approved, salesapi.ReviewRejected: conversions.Declined}[in.Decision]
 	if !known {
 		return api.NewProblem(api.KindInvalid, "decision: is %q, want approved or rejected", api.Clip(in.Decision)).At("decision", in.Decision)
 	}
-	e, err := s.requestedConversion(r, s.newConversionView(r))
+	e, err := a.requestedConversion(r, a.newConversionView(r))
 	if err != nil {
 		return err
 	}
 	if decision == conversions.Approved && e.Partner == "" && e.Doubts&conversions.ClickLost != 0 {
 		return api.NewProblem(api.KindStatementState, "the sale has no partner, because its click is lost, so there is no commission to approve; credit it to a partner, or reject it to leave it without one")
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Conversions.ReviewConversion(ctx, conversions.Review{ID: e.ID, Decision: decision, By: s.author(r).Name})
+	index, err := a.Conversions.ReviewConversion(ctx, conversions.Review{ID: e.ID, Decision: decision, By: a.Router.Author(r).Name})
 	if errors.Is(err, conversions.ErrNothingToReview) {
 		return api.NewProblem(api.KindStatementState, "%v; to take back another sale's commission, correct its status to rejected", err)
 	} else if err != nil {
 		return err
 	}
-	w.raiseIndex(index)
-	return s.getConversion(w, r)
+	w.RaiseIndex(index)
+	return a.getConversion(w, r)
 }
 
 // checkCredited returns a problem unless name is that of a partner, or empty for no partner.
-func (s *Server) checkCredited(name *string) error {
+func (a *SalesAPI) checkCredited(name *string) error {
 	if name == nil {
 		return api.NewProblem(api.KindInvalid, `partner: is missing; want the name of a partner, or "" for none`).At("partner", "")
 	}
-	if _, ok := s.opts.Partners.Partners()[*name]; *name != "" && !ok {
+	if _, ok := a.Partners.Partners()[*name]; *name != "" && !ok {
 		return api.NewProblem(api.KindInvalid, "partner: there is no partner %q", api.Clip(*name)).At("partner", *name)
 	}
 	return nil
 }
 
 // creditConversion moves a conversion to the partner in the request.
-func (s *Server) creditConversion(w *response, r *request) error {
+func (a *SalesAPI) creditConversion(w *Response, r *Request) error {
 	var in struct {
 		Partner *string `json:"partner"`
 	}
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
-	if err := s.checkCredited(in.Partner); err != nil {
+	if err := a.checkCredited(in.Partner); err != nil {
 		return err
 	}
-	e, err := s.requestedConversion(r, s.newConversionView(r))
+	e, err := a.requestedConversion(r, a.newConversionView(r))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Conversions.AssignConversion(ctx, conversions.Assign{ID: e.ID, Partner: *in.Partner, By: s.author(r).Name, AfterOffset: s.opts.Clicks.Last()})
+	index, err := a.Conversions.AssignConversion(ctx, conversions.Assign{ID: e.ID, Partner: *in.Partner, By: a.Router.Author(r).Name, AfterOffset: a.Log.Last()})
 	if err != nil {
 		return err
 	}
-	w.raiseIndex(index)
-	return s.getConversion(w, r)
+	w.RaiseIndex(index)
+	return a.getConversion(w, r)
 }
 
 // creditOrder credits an order of the store in the path to the partner in the request.
-func (s *Server) creditOrder(w *response, r *request) error {
+func (a *SalesAPI) creditOrder(w *Response, r *Request) error {
 	var in struct {
 		Order   string  `json:"order"`
 		Partner *string `json:"partner"`
 	}
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	if in.Order = strings.TrimSpace(in.Order); in.Order == "" {
 		return api.NewProblem(api.KindInvalid, "order: is missing; want the order's number, such as #1007, or its ID").At("order", "")
 	}
-	if err := s.checkCredited(in.Partner); err != nil {
+	if err := a.checkCredited(in.Partner); err != nil {
 		return err
 	}
-	if _, ok := s.opts.Stores.Stores()[r.param]; !ok {
-		return storeNotFound(r.param)
+	if _, ok := a.Stores.Stores()[r.Param]; !ok {
+		return storeNotFound(r.Param)
 	}
-	o, err := s.knownOrder(r.param, "order", in.Order)
+	o, err := a.knownOrder(r.Param, "order", in.Order)
 	if err != nil {
 		return err
 	}
 	if o == nil {
 		return api.NewProblem(api.KindNotFound, "order: the store %s has reported no order %q, or it is no longer kept; have the store send it again, or add the sale by hand",
-			r.param, api.Clip(in.Order)).At("order", in.Order)
+			r.Param, api.Clip(in.Order)).At("order", in.Order)
 	}
-	e, unbookable, err := s.assignOrder(w, r, stores.Assign{Store: o.Store, Order: o.ID, Partner: *in.Partner})
+	e, unbookable, err := a.assignOrder(w, r, stores.Assign{Store: o.Store, Order: o.ID, Partner: *in.Partner})
 	if err != nil {
 		return err
 	}
 	if e == nil {
 		return api.NewProblem(api.KindStatementState, "%s can't be credited, because %s; you can add the sale by hand", describeOrder(o), unbookable)
 	}
-	return w.json(http.StatusOK, s.newConversionView(r).describeWithVersions(e))
+	return w.JSON(http.StatusOK, a.newConversionView(r).describeWithVersions(e))
 }
 
 func describeOrder(o *stores.KnownOrder) string {
@@ -127,8 +127,8 @@ func describeOrder(o *stores.KnownOrder) string {
 //
 // One order's number can be another's ID. A leading "#" then selects the number, and if the store is given, any
 // other text selects the ID. What is still ambiguous is a problem.
-func (s *Server) knownOrder(store, field, text string) (*stores.KnownOrder, error) {
-	found, err := s.opts.Stores.FindOrders(store, text)
+func (a *SalesAPI) knownOrder(store, field, text string) (*stores.KnownOrder, error) {
+	found, err := a.Stores.FindOrders(store, text)
 	if err != nil || len(found) == 0 {
 		return nil, err
 	}
@@ -155,14 +155,14 @@ func (s *Server) knownOrder(store, field, text string) (*stores.KnownOrder, erro
 
 // assignOrder credits an order in the caller's name, and returns its conversion. If the order can't be booked,
 // assignOrder changes nothing and returns the reason instead.
-func (s *Server) assignOrder(w *response, r *request, c stores.Assign) (e *conversions.Entry, unbookable string, err error) {
-	if err := s.awaitLedger(r); err != nil {
+func (a *SalesAPI) assignOrder(w *Response, r *Request, c stores.Assign) (e *conversions.Entry, unbookable string, err error) {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return nil, "", err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	c.By, c.AfterOffset = s.author(r).Name, s.opts.Clicks.Last()
-	result, index, err := s.opts.Stores.AssignOrder(ctx, c)
+	c.By, c.AfterOffset = a.Router.Author(r).Name, a.Log.Last()
+	result, index, err := a.Stores.AssignOrder(ctx, c)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFound):
 		return nil, "it is no longer kept", nil
@@ -173,10 +173,10 @@ func (s *Server) assignOrder(w *response, r *request, c stores.Assign) (e *conve
 	case result.Outcome == stores.TooOld:
 		return nil, fmt.Sprintf("it was placed more than %.0f days ago", stores.MaxOrderAge.Hours()/24), nil
 	}
-	w.raiseIndex(index)
-	o, err := s.knownOrder(c.Store, "order", result.Order) // It differs from c.Order if that was a duplicate.
+	w.RaiseIndex(index)
+	o, err := a.knownOrder(c.Store, "order", result.Order) // It differs from c.Order if that was a duplicate.
 	if err == nil && o != nil {
-		e, err = s.conversionOfOrder(r, o)
+		e, err = a.conversionOfOrder(r, o)
 	}
 	if err == nil && e == nil {
 		err = api.NewProblem(api.KindNotFound, "the order was credited, but has been withdrawn since")
@@ -185,10 +185,10 @@ func (s *Server) assignOrder(w *response, r *request, c stores.Assign) (e *conve
 }
 
 // conversionOfOrder returns the conversion of o, or nil if it has none.
-func (s *Server) conversionOfOrder(r *request, o *stores.KnownOrder) (*conversions.Entry, error) {
+func (a *SalesAPI) conversionOfOrder(r *Request, o *stores.KnownOrder) (*conversions.Entry, error) {
 	if o.ClickID == "" {
 		return nil, nil
 	}
-	entries, err := s.conversionsOf(r, s.newConversionView(r), o.ClickID)
+	entries, err := a.conversionsOf(r, a.newConversionView(r), o.ClickID)
 	return findOrder(entries, o.TxID), err
 }

@@ -20,26 +20,26 @@ import (
 // exportConversions responds with a file of the conversions that match q. It reads the ledger a
 // page at a time, so the size of the file affects neither memory nor the length of transactions. If
 // reading fails later on, the response is aborted, so that the client can't take it for complete.
-func (s *Server) exportConversions(w *response, r *request, q conversionQuery, format string) error {
-	contentType, known := map[string]string{"csv": "text/csv; charset=utf-8", "xlsx": linkfile.XLSX.ContentType(), "ndjson": ndjsonType}[format]
+func (a *SalesAPI) exportConversions(w *Response, r *Request, q conversionQuery, format string) error {
+	contentType, known := map[string]string{"csv": "text/csv; charset=utf-8", "xlsx": linkfile.XLSX.ContentType(), "ndjson": NDJSONType}[format]
 	if !known {
 		return api.NewProblem(api.KindBadParameter, "format: want json, csv, xlsx or ndjson").At("format", format)
 	}
-	left, err := r.number("limit", 1, math.MaxInt64, math.MaxInt64)
+	left, err := r.Number("limit", 1, math.MaxInt64, math.MaxInt64)
 	if err != nil {
 		return err
 	}
-	if err := s.awaitLedger(r); err != nil {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return err
 	}
-	page, err := s.conversionPage(r, q, r.query.Get("cursor"), int(min(left, maxConversionPage)))
+	page, err := a.conversionPage(r, q, r.Query.Get("cursor"), int(min(left, maxConversionPage)))
 	if err != nil {
 		return err
 	}
-	name := "conversions-" + s.opts.Now().In(q.zone).Format(time.DateOnly) + "." + format
-	body := bufio.NewWriterSize(w.attachment(name, contentType), 64<<10)
+	name := "conversions-" + a.Router.Now().In(q.zone).Format(time.DateOnly) + "." + format
+	body := bufio.NewWriterSize(w.Attachment(name, contentType), 64<<10)
 	if r.Method == http.MethodHead {
-		return w.empty(http.StatusOK)
+		return w.Empty(http.StatusOK)
 	}
 	file := newConversionFile(body, format, q.zone)
 	for {
@@ -51,10 +51,10 @@ func (s *Server) exportConversions(w *response, r *request, q conversionQuery, f
 		if left -= uint64(len(page.Conversions)); left == 0 || page.NextCursor == nil {
 			break
 		}
-		if err := s.recheckToken(r.caller); err != nil {
+		if err := a.Router.Recheck(r.Caller); err != nil {
 			return err
 		}
-		if page, err = s.conversionPage(r, q, *page.NextCursor, int(min(left, maxConversionPage))); err != nil {
+		if page, err = a.conversionPage(r, q, *page.NextCursor, int(min(left, maxConversionPage))); err != nil {
 			return err
 		}
 	}

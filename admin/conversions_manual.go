@@ -96,9 +96,9 @@ func (in *conversionRequest) applyTo(v *conversions.Version) (err error) {
 
 // addConversion books a conversion that was entered by hand. Repeating the request changes nothing,
 // but it never overwrites a conversion that has other values.
-func (s *Server) addConversion(w *response, r *request) error {
+func (a *SalesAPI) addConversion(w *Response, r *Request) error {
 	var in addRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	var m salesapi.ManualConversion
@@ -111,7 +111,7 @@ func (s *Server) addConversion(w *response, r *request) error {
 	case m.ClickID != "" && credited:
 		return api.NewProblem(api.KindInvalid, "click_id: the click determines the partner and the link; want either a click ID or those").At("click_id", m.ClickID)
 	}
-	settings, _ := s.opts.Store.SettingsWithRevision()
+	settings, _ := a.Store.SettingsWithRevision()
 	m.Version = conversions.Version{Status: conversions.Sale, Payout: "0", Currency: settings.ConversionSettings().DefaultCurrency}
 	if in.TxID != nil {
 		m.TxID = strings.TrimSpace(*in.TxID)
@@ -123,31 +123,31 @@ func (s *Server) addConversion(w *response, r *request) error {
 		return err
 	}
 	if m.ClickID == "" {
-		return s.addWithoutClick(w, r, &in, m)
+		return a.addWithoutClick(w, r, &in, m)
 	}
 	if err := in.checkPayout(m.Status); err != nil {
 		return err
 	}
-	view := s.newConversionView(r)
-	entries, err := s.conversionsOf(r, view, m.ClickID)
+	view := a.newConversionView(r)
+	entries, err := a.conversionsOf(r, view, m.ClickID)
 	if err != nil {
 		return err
 	}
 	e := findOrder(entries, m.TxID)
 	if e == nil {
-		return s.addForClick(w, r, m)
+		return a.addForClick(w, r, m)
 	}
 	if now := e.Current(); !now.Equal(&m.Version) {
 		return api.NewProblem(api.KindExists, "the click already has a conversion with the order number %q (%v, %s %s); correct it, or use another order number",
 			m.TxID, now.Status, now.Payout, now.Currency).At("txid", m.TxID)
 	}
-	return w.json(http.StatusOK, view.describeWithVersions(e))
+	return w.JSON(http.StatusOK, view.describeWithVersions(e))
 }
 
 // addForClick books m, which is new to its click, unless it has the number of a store's order. The store decides
 // which click an order has, so a second conversion would neither replace the order nor follow its refunds.
-func (s *Server) addForClick(w *response, r *request, m salesapi.ManualConversion) error {
-	o, err := s.knownOrder("", "txid", m.TxID)
+func (a *SalesAPI) addForClick(w *Response, r *Request, m salesapi.ManualConversion) error {
+	o, err := a.knownOrder("", "txid", m.TxID)
 	if err != nil {
 		return err
 	}
@@ -155,31 +155,31 @@ func (s *Server) addForClick(w *response, r *request, m salesapi.ManualConversio
 		return api.NewProblem(api.KindExists, "txid: %q is %s, which is not booked for this click; name a partner or a link instead of the click, or if this is another sale, use another order number",
 			m.TxID, describeOrder(o)).At("txid", m.TxID)
 	}
-	return s.bookByHand(w, r, m)
+	return a.bookByHand(w, r, m)
 }
 
 // addWithoutClick books m for the partner or link that in names. Only the order number identifies such a
 // conversion, so no other conversion may have it. If a store has reported an order with that number, m is that order.
-func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m salesapi.ManualConversion) error {
+func (a *SalesAPI) addWithoutClick(w *Response, r *Request, in *addRequest, m salesapi.ManualConversion) error {
 	if m.TxID == "" {
 		return api.NewProblem(api.KindInvalid, "txid: is missing; a sale without a click needs an order number").At("txid", "")
 	}
-	if err := s.resolveCredit(in, &m); err != nil {
+	if err := a.resolveCredit(in, &m); err != nil {
 		return err
 	}
-	if err := s.awaitLedger(r); err != nil {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return err
 	}
-	known, _, err := s.opts.Conversions.ListConversions(r.Context(), conversions.Filter{Order: cmp.Or(strings.TrimPrefix(m.TxID, "#"), m.TxID)}, "", 1)
+	known, _, err := a.Conversions.ListConversions(r.Context(), conversions.Filter{Order: cmp.Or(strings.TrimPrefix(m.TxID, "#"), m.TxID)}, "", 1)
 	if err != nil {
 		return err
 	}
-	o, err := s.knownOrder("", "txid", m.TxID)
+	o, err := a.knownOrder("", "txid", m.TxID)
 	if err != nil {
 		return err
 	}
 	if o != nil && (o.ClickID != "" || len(known) == 0) {
-		if done, err := s.addOrder(w, r, in, &m, o); done || err != nil {
+		if done, err := a.addOrder(w, r, in, &m, o); done || err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m sale
 	}
 	m.ClickID = conversions.CouponID("", m.TxID)
 	if len(known) == 0 {
-		return s.bookByHand(w, r, m)
+		return a.bookByHand(w, r, m)
 	}
 	e := &known[0]
 	sameLink := m.Link == nil && e.Link == 0 || m.Link != nil && e.Link == m.Link.Number
@@ -196,13 +196,13 @@ func (s *Server) addWithoutClick(w *response, r *request, in *addRequest, m sale
 		return api.NewProblem(api.KindExists, "txid: there is already a conversion with the order number %q (%v, %s %s); correct it, or use another order number",
 			m.TxID, now.Status, now.Payout, now.Currency).At("txid", m.TxID)
 	}
-	return w.json(http.StatusOK, s.newConversionView(r).describeWithVersions(e))
+	return w.JSON(http.StatusOK, a.newConversionView(r).describeWithVersions(e))
 }
 
 // addOrder credits o to the partner and link of m, and responds with its conversion. It never takes an order from
 // another partner. It does nothing and returns false if o has no conversion and can't be booked.
-func (s *Server) addOrder(w *response, r *request, in *addRequest, m *salesapi.ManualConversion, o *stores.KnownOrder) (done bool, err error) {
-	e, err := s.conversionOfOrder(r, o)
+func (a *SalesAPI) addOrder(w *Response, r *Request, in *addRequest, m *salesapi.ManualConversion, o *stores.KnownOrder) (done bool, err error) {
+	e, err := a.conversionOfOrder(r, o)
 	created := e == nil
 	switch {
 	case err != nil:
@@ -214,13 +214,13 @@ func (s *Server) addOrder(w *response, r *request, in *addRequest, m *salesapi.M
 			m.TxID, describeOrder(o), e.Partner).At("txid", m.TxID)
 	case created || e.Partner != m.Partner || !e.Assigned && m.Partner != "":
 		var unbookable string
-		if e, unbookable, err = s.assignOrder(w, r, stores.Assign{Store: o.Store, Order: o.ID, Partner: m.Partner, Link: m.Link}); err != nil || e == nil && created {
+		if e, unbookable, err = a.assignOrder(w, r, stores.Assign{Store: o.Store, Order: o.ID, Partner: m.Partner, Link: m.Link}); err != nil || e == nil && created {
 			return false, err
 		} else if e == nil {
 			return false, api.NewProblem(api.KindExists, "txid: %q is %s, and %s; credit its conversion instead", m.TxID, describeOrder(o), unbookable).At("txid", m.TxID)
 		}
 	}
-	c, now := s.newConversionView(r).describeWithVersions(e), e.Current()
+	c, now := a.newConversionView(r).describeWithVersions(e), e.Current()
 	c.Notices = []string{"this is " + describeOrder(o) + ", so it follows the store's payments and refunds"}
 	if now.Status != m.Status || in.hasPayout() && now.Payout.Compare(m.Payout) != 0 || in.Currency != nil && now.Currency != m.Currency {
 		c.Notices = append(c.Notices, fmt.Sprintf("the status and amount that you gave were not used: the order is booked as %v, %s %s; correct the conversion if that is wrong",
@@ -229,7 +229,7 @@ func (s *Server) addOrder(w *response, r *request, in *addRequest, m *salesapi.M
 	if created {
 		w.Header().Set("Location", conversionPath(e.ClickID, e.TxID))
 	}
-	return true, w.upserted(created, c)
+	return true, w.Upserted(created, c)
 }
 
 func conversionPath(clickID, txID string) string {
@@ -238,8 +238,8 @@ func conversionPath(clickID, txID string) string {
 
 // resolveCredit sets the link and the partner of m. The partner of a link is the one who gets
 // its clicks that have no parameters.
-func (s *Server) resolveCredit(in *addRequest, m *salesapi.ManualConversion) error {
-	if err := s.checkCredited(&in.Partner); err != nil {
+func (a *SalesAPI) resolveCredit(in *addRequest, m *salesapi.ManualConversion) error {
+	if err := a.checkCredited(&in.Partner); err != nil {
 		return err
 	}
 	m.Partner = in.Partner
@@ -253,12 +253,12 @@ func (s *Server) resolveCredit(in *addRequest, m *salesapi.ManualConversion) err
 	if err != nil {
 		return err
 	}
-	if m.Link, err = s.opts.Store.Get(key); errors.Is(err, raftstore.ErrNotFound) {
+	if m.Link, err = a.Store.Get(key); errors.Is(err, raftstore.ErrNotFound) {
 		return api.NewProblem(api.KindInvalid, "slug: there is no link %q on the domain %s", api.Clip(in.Slug), cmp.Or(in.Domain, "*")).At("slug", in.Slug)
 	} else if err != nil {
 		return err
 	}
-	for _, e := range partners.Ranked(s.opts.Partners.Partners()) {
+	for _, e := range partners.Ranked(a.Partners.Partners()) {
 		if m.Partner == "" && len(e.Value.Params) == 0 && e.Value.MatchesLink(m.Link) {
 			m.Partner = e.Name
 		}
@@ -267,9 +267,9 @@ func (s *Server) resolveCredit(in *addRequest, m *salesapi.ManualConversion) err
 }
 
 // correctConversion adds a version to a conversion. Fields that the body omits keep their values.
-func (s *Server) correctConversion(w *response, r *request) error {
+func (a *SalesAPI) correctConversion(w *Response, r *Request) error {
 	var in correctRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	switch corrects := in.Status != nil || in.hasPayout() || in.Currency != nil || in.Reason != ""; {
@@ -280,13 +280,13 @@ func (s *Server) correctConversion(w *response, r *request) error {
 	case !corrects && in.Refund == nil:
 		return api.NewProblem(api.KindInvalid, "nothing to correct; want status, payout, currency or refund")
 	}
-	e, err := s.requestedConversion(r, s.newConversionView(r))
+	e, err := a.requestedConversion(r, a.newConversionView(r))
 	if err != nil {
 		return err
 	}
 	m := salesapi.ManualConversion{ClickID: e.ClickID, TxID: e.TxID, Version: e.Current().Version, Corrects: e}
 	if in.Refund != nil {
-		return s.refundConversion(w, r, &in, m)
+		return a.refundConversion(w, r, &in, m)
 	}
 	if err := in.applyTo(&m.Version); err != nil {
 		return err
@@ -294,7 +294,7 @@ func (s *Server) correctConversion(w *response, r *request) error {
 	if m.Reason, err = in.reasonFor(m.Status, e.Current()); err != nil {
 		return api.NewProblem(api.KindInvalid, "rejection_reason: %v", err).At("rejection_reason", in.Reason)
 	}
-	return s.bookByHand(w, r, m)
+	return a.bookByHand(w, r, m)
 }
 
 // reasonFor returns the reason for a correction that changes current to the given status. A conversion that
@@ -312,7 +312,7 @@ func (in *correctRequest) reasonFor(status conversions.Status, current *conversi
 }
 
 // refundConversion subtracts the refund in the request from m.Corrects.
-func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m salesapi.ManualConversion) (err error) {
+func (a *SalesAPI) refundConversion(w *Response, r *Request, in *correctRequest, m salesapi.ManualConversion) (err error) {
 	if m.Refund, err = parseAmountField("refund", in.Refund); err != nil {
 		return err
 	}
@@ -322,7 +322,7 @@ func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m
 	case conversions.CheckTxID(m.RefundID) != nil:
 		return api.NewProblem(api.KindInvalid, "refund_id: want at most %d bytes, without control characters", conversions.MaxTxID).At("refund_id", m.RefundID)
 	case earlier >= 0 && m.Corrects.Versions[earlier].Refund.Compare(m.Refund) == 0:
-		return w.json(http.StatusOK, s.newConversionView(r).describeWithVersions(m.Corrects))
+		return w.JSON(http.StatusOK, a.newConversionView(r).describeWithVersions(m.Corrects))
 	case earlier >= 0:
 		return api.NewProblem(api.KindExists, "refund: this refund is already booked, with an amount of %s", m.Corrects.Versions[earlier].Refund).At("refund", string(m.Refund))
 	case m.Status == conversions.Rejected || m.Payout.IsZero():
@@ -330,19 +330,19 @@ func (s *Server) refundConversion(w *response, r *request, in *correctRequest, m
 	case m.Refund.IsZero() || m.Refund.Compare(m.Payout) > 0:
 		return api.NewProblem(api.KindInvalid, "refund: want more than 0, and at most %s %s", m.Payout, m.Currency).At("refund", string(m.Refund))
 	}
-	return s.bookByHand(w, r, m)
+	return a.bookByHand(w, r, m)
 }
 
 // bookByHand books m in the caller's name, and responds with the resulting conversion.
-func (s *Server) bookByHand(w *response, r *request, m salesapi.ManualConversion) error {
-	ctx, cancel := r.writeContext()
+func (a *SalesAPI) bookByHand(w *Response, r *Request, m salesapi.ManualConversion) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	m.Author = s.author(r).Name
-	if err := s.opts.BookByHand(ctx, m); err != nil {
+	m.Author = a.Router.Author(r).Name
+	if err := a.Intake.BookByHand(ctx, m); err != nil {
 		return err
 	}
-	view := s.newConversionView(r)
-	entries, err := s.conversionsOf(r, view, m.ClickID)
+	view := a.newConversionView(r)
+	entries, err := a.conversionsOf(r, view, m.ClickID)
 	if err != nil {
 		return err
 	}
@@ -350,9 +350,9 @@ func (s *Server) bookByHand(w *response, r *request, m salesapi.ManualConversion
 	if e == nil {
 		return api.NewProblem(api.KindNotFound, "the conversion was booked, but has been withdrawn since")
 	}
-	w.raiseIndex(s.opts.Store.AppliedIndex())
+	w.RaiseIndex(a.Store.AppliedIndex())
 	if m.Corrects == nil {
 		w.Header().Set("Location", conversionPath(e.ClickID, m.TxID))
 	}
-	return w.upserted(m.Corrects == nil, view.describeWithVersions(e))
+	return w.Upserted(m.Corrects == nil, view.describeWithVersions(e))
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
@@ -43,7 +42,7 @@ func newFakeLedger(orders ...string) *fakeLedger {
 	return l
 }
 
-func (l *fakeLedger) install(o *admin.Options) { o.Conversions, o.BookByHand = l, l.book }
+func (l *fakeLedger) install(o *options) { o.Conversions, o.BookByHand = l, l.book }
 
 func (l *fakeLedger) AwaitLedger(context.Context) (conversions.LedgerState, error) {
 	return l.state, nil

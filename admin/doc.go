@@ -4,7 +4,7 @@
 //
 // The server has its own listener and limits, so it stays responsive when visitors overload the
 // node. Each entry of the table in routes.go maps a method and a pattern to the required scopes and
-// a handler. Handlers return errors, which toProblem converts to RFC 9457 problem responses.
+// a handler. Handlers return errors, which ToProblem converts to RFC 9457 problem responses.
 //
 // The request and response types are in package api. Package importer applies link files, package
 // reporting merges the nodes' reports, and package linkfile reads and writes the file formats.
@@ -37,7 +37,7 @@
 //	client ─ ServeHTTP ─ destination ─┬─ handle ─ Store        served locally
 //	                                  ├─ forward ─ roundTrip   write: buffer the response, catch up
 //	                                  │          └ relay       read: stream the response
-//	                                  └─ handle ─ fanOut       query all nodes, merge the results
+//	                                  └─ handle ─ FanOut       query all nodes, merge the results
 //	node ─── Peer ────── destination ─── handle ─ Store
 //
 // If a write could not be sent, nothing was changed, and the problem is no-leader or no-answer. If

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"strconv"
 	"syscall"
@@ -13,9 +14,9 @@ import (
 	"turnout/raftstore/link"
 )
 
-// toProblem converts err to the problem that the client receives. It is the central mapping from
+// ToProblem converts err to the problem that the client receives. It is the central mapping from
 // the errors of lower packages to HTTP statuses.
-func toProblem(err error) *api.Problem {
+func ToProblem(err error) *api.Problem {
 	var p *api.Problem
 	if errors.As(err, &p) {
 		return p
@@ -58,9 +59,9 @@ func toProblem(err error) *api.Problem {
 		return api.NewProblem(api.KindTooLarge, "%s", err)
 	case errors.Is(err, raftstore.ErrBadCursor):
 		return api.NewProblem(api.KindBadParameter, "%s", err).At("cursor", "")
-	case errors.Is(err, ErrSinkState):
+	case errors.Is(err, api.ErrSinkState):
 		return api.NewProblem(api.KindSinkState, "%s", err)
-	case errors.Is(err, ErrUnknownSink):
+	case errors.Is(err, api.ErrUnknownSink):
 		return api.NewProblem(api.KindNotFound, "%s", err)
 	}
 	if p := toMembershipProblem(err); p != nil {
@@ -128,13 +129,13 @@ func toServerProblem(err error) *api.Problem {
 
 // writeError responds with the problem for err. If the response has already started, it aborts the
 // connection instead.
-func (s *Server) writeError(w *response, r *http.Request, err error) {
-	p := toProblem(err)
+func (rt *Router) writeError(w *Response, r *http.Request, err error) {
+	p := ToProblem(err)
 	// Errors caused by a client that disconnected are common and not worth logging.
 	if p.Cause != nil && r.Context().Err() == nil {
-		s.opts.Logger.Log(r.Context(), p.LogLevel(), "admin call failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", p.Cause)
+		rt.Logger.Log(r.Context(), p.LogLevel(), "admin call failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", p.Cause)
 	}
-	if w.status != 0 {
+	if w.Status != 0 {
 		panic(http.ErrAbortHandler)
 	}
 	h := w.Header()
@@ -150,4 +151,22 @@ func (s *Server) writeError(w *response, r *http.Request, err error) {
 	}
 	h.Del("ETag")
 	w.encode(p.Status, "application/problem+json", p)
+}
+
+// LinkNotFound converts [raftstore.ErrNotFound] to a problem that names the link. It returns other
+// errors unchanged.
+func LinkNotFound(err error, k link.Key) error {
+	if errors.Is(err, raftstore.ErrNotFound) {
+		return api.NewProblem(api.KindNotFound, "there is no %s link %q on the domain %q", k.Match, api.Clip(k.Slug), k.Domain).At("slug", k.Slug)
+	}
+	return err
+}
+
+// MarkOutcomeUnknown wraps a timeout in [raftstore.ErrOutcomeUnknown]. Otherwise ToProblem would
+// report a write that timed out as a stale read.
+func MarkOutcomeUnknown(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, api.ErrCannotJoin) {
+		return fmt.Errorf("%w: %w", raftstore.ErrOutcomeUnknown, err)
+	}
+	return err
 }

@@ -22,15 +22,12 @@ var exportParams = []string{
 	"drop_labels", "drop_revisions", "skip", "at",
 }
 
-// maxExports limits the number of concurrent exports and backups, because each needs disk space.
-const maxExports = 4
-
 // An exporter writes the links selected by one request to a file.
 type exporter struct {
 	format linkfile.Format
 	file   linkfile.Options
 	skip   bool // omit links that the format cannot represent, instead of failing
-	store  Store
+	store  LinksStore
 	// at is the time of the state to export. If it is zero, the current state is exported.
 	at      time.Time
 	binding *raftstore.LinkBinding
@@ -44,48 +41,48 @@ type exporter struct {
 	numSkipped int // total number of omitted links and settings
 }
 
-func (s *Server) newExporter(r *request) (*exporter, error) {
-	e := &exporter{store: s.opts.Store, binding: r.caller.binding, tag: r.query.Get("tag"), text: r.query.Get("text")}
+func (a *LinksAPI) newExporter(r *Request) (*exporter, error) {
+	e := &exporter{store: a.Store, binding: r.Caller.Binding, tag: r.Query.Get("tag"), text: r.Query.Get("text")}
 	var err error
-	if e.format, err = r.format("ndjson"); err != nil {
+	if e.format, err = formatParam(r, "ndjson"); err != nil {
 		return nil, err
 	}
 	if e.format.Foreign() && !e.binding.Empty() { // these formats also reveal the domain's settings
 		return nil, api.NewProblem(api.KindForbidden, "a token that is bound to tags, domains or a partner exports csv, xlsx or ndjson").At("format", e.format.String())
 	}
-	if e.file, err = r.fileOptions(); err != nil {
+	if e.file, err = parseFileOptions(r); err != nil {
 		return nil, err
 	}
-	if e.file.DropLabels, err = r.bool("drop_labels"); err != nil {
+	if e.file.DropLabels, err = r.Bool("drop_labels"); err != nil {
 		return nil, err
 	}
-	if e.file.DropRevisions, err = r.bool("drop_revisions"); err != nil {
+	if e.file.DropRevisions, err = r.Bool("drop_revisions"); err != nil {
 		return nil, err
 	}
-	if e.skip, err = r.bool("skip"); err != nil {
+	if e.skip, err = r.Bool("skip"); err != nil {
 		return nil, err
 	}
 	for _, name := range []string{"status", "skip"} {
-		if r.query.Has(name) && !e.format.Foreign() && !(name == "skip" && e.format == linkfile.XLSX) {
-			return nil, api.NewProblem(api.KindBadParameter, "%s: has no effect with format %v, which holds every link", name, e.format).At(name, r.query.Get(name))
+		if r.Query.Has(name) && !e.format.Foreign() && !(name == "skip" && e.format == linkfile.XLSX) {
+			return nil, api.NewProblem(api.KindBadParameter, "%s: has no effect with format %v, which holds every link", name, e.format).At(name, r.Query.Get(name))
 		}
 	}
-	if e.at, err = s.parseAt(r); err != nil {
+	if e.at, err = a.parseAt(r); err != nil {
 		return nil, err
 	}
-	return e, r.checkOptions(e.format, e.file)
+	return e, checkOptions(r, e.format, e.file)
 }
 
 // exportLinks writes the links to a temporary file and then sends the file. This keeps the store's
 // read transaction short even if the client is slow, which matters because long reads slow down
 // writes. It also reveals errors before the response starts. If the disk is full or read-only,
 // exportLinks reads the store twice instead: once to check for errors, and once to send the links.
-func (s *Server) exportLinks(w *response, r *request) error {
-	e, err := s.newExporter(r)
+func (a *LinksAPI) exportLinks(w *Response, r *Request) error {
+	e, err := a.newExporter(r)
 	if err != nil {
 		return err
 	}
-	release, err := s.acquireExportSlot()
+	release, err := a.Router.AcquireExportSlot()
 	if err != nil {
 		return err
 	}
@@ -95,8 +92,8 @@ func (s *Server) exportLinks(w *response, r *request) error {
 		attempt = *e
 		return attempt.run(r.Context(), to)
 	}
-	f, index, err := s.spools.fill(export)
-	direct := isUnwritable(err)
+	f, index, err := a.Router.Spools.Fill(export)
+	direct := IsUnwritable(err)
 	if direct {
 		index, err = export(io.Discard)
 	}
@@ -107,7 +104,7 @@ func (s *Server) exportLinks(w *response, r *request) error {
 		defer f.Close()
 	}
 	e.numSkipped, e.skipped = attempt.numSkipped, attempt.skipped
-	w.raiseIndex(index)
+	w.RaiseIndex(index)
 	if e.numSkipped > 0 && !e.skip {
 		return e.cannotHoldProblem()
 	}
@@ -116,10 +113,10 @@ func (s *Server) exportLinks(w *response, r *request) error {
 	}
 	name, contentType := "links."+e.format.String(), e.format.ContentType()
 	if direct {
-		_, err = export(w.attachment(name, contentType))
+		_, err = export(w.Attachment(name, contentType))
 		return err
 	}
-	return w.file(f, name, contentType)
+	return w.File(f, name, contentType)
 }
 
 // run writes the file and returns the Raft index of the exported state.
@@ -133,16 +130,6 @@ func (e *exporter) run(ctx context.Context, to io.Writer) (index uint64, err err
 	}
 	e.checkSettings()
 	return index, e.out.Close()
-}
-
-// acquireExportSlot reserves one of the maxExports slots. It fails immediately if none is free.
-func (s *Server) acquireExportSlot() (release func(), err error) {
-	select {
-	case s.exportSlots <- struct{}{}:
-		return func() { <-s.exportSlots }, nil
-	default:
-		return nil, api.NewProblem(api.KindBusy, "this node runs %d exports and backups at a time", maxExports).Retry(5 * time.Second)
-	}
 }
 
 // write adds l to the file if l matches the filters. If the format cannot represent l, write

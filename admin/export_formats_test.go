@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
+	"turnout/api"
 )
 
 // A linksProblem holds the fields of a problem that list links.
@@ -91,13 +91,13 @@ func TestExportOfWhatCannotBeHeld(t *testing.T) {
 func TestExportNamesTheFirstLinks(t *testing.T) {
 	a := newTestServer(t)
 	var names []string
-	for i := range admin.MaxListed + 2 {
+	for i := range api.MaxListed + 2 {
 		names = append(names, fmt.Sprintf("x.com/%d", i))
 	}
 	a.importLines(names...)
 	var p linksProblem
 	a.get("/v1/export?format=haproxy-map").want(t, 422, "cannot-hold").json(t, &p)
-	if p.Total != admin.MaxListed+2 || len(p.Links) != admin.MaxListed {
+	if p.Total != api.MaxListed+2 || len(p.Links) != api.MaxListed {
 		t.Errorf("got %d of %d", len(p.Links), p.Total)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore"
 )
@@ -37,10 +36,10 @@ type fakeCluster struct {
 // root-of-a and so on.
 func newFakeCluster(t *testing.T, ids ...string) *fakeCluster {
 	t.Helper()
-	return newFakeClusterWith(t, func(*admin.Options) {}, ids...)
+	return newFakeClusterWith(t, func(*options) {}, ids...)
 }
 
-func newFakeClusterWith(t *testing.T, configure func(*admin.Options), ids ...string) *fakeCluster {
+func newFakeClusterWith(t *testing.T, configure func(*options), ids ...string) *fakeCluster {
 	t.Helper()
 	c := &fakeCluster{
 		t: t, ids: ids, nodes: map[string]*testServer{}, ports: map[string]*httptest.Server{}, members: map[string]*fakeMembers{},
@@ -51,7 +50,7 @@ func newFakeClusterWith(t *testing.T, configure func(*admin.Options), ids ...str
 	c.store = newFakeStore(func() time.Time { return testTime })
 	for _, id := range ids {
 		c.leader[id] = ids[0]
-		c.nodes[id] = newTestServer(t, func(o *admin.Options) {
+		c.nodes[id] = newTestServer(t, func(o *options) {
 			o.NodeID, o.AdminTokens = id, fixedAdminTokens{rootOf(id)}
 			o.Postbacks = &fakePostbacks{id}
 			c.join(o.Store.(*fakeNode), id)
@@ -182,7 +181,7 @@ func (m *fakeMembers) Members() []raftstore.Member {
 func (m *fakeMembers) Member(id string) (raftstore.Member, bool) {
 	all := m.Members()
 	i := slices.IndexFunc(all, func(m raftstore.Member) bool { return m.ID == id })
-	return raftstore.Member{ID: id, Level: cmp.Or(m.peerLevel, raftstore.CommandLevel)}, i >= 0
+	return raftstore.Member{ID: id, Role: raftstore.Voter, Level: cmp.Or(m.peerLevel, raftstore.CommandLevel)}, i >= 0
 }
 
 func (m *fakeMembers) call(format string, args ...any) error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"turnout/admin"
+	"turnout/api"
 	"turnout/clicklog"
 )
 
@@ -62,7 +63,7 @@ func (c *fakeClicks) pad(n int) {
 }
 
 // Only returns an empty log, because the fake's clicks have no links.
-func (c *fakeClicks) Only(func() func([]byte) bool) admin.Clicks { return newFakeClicks(0) }
+func (c *fakeClicks) Only(func() func([]byte) bool) admin.Log { return newFakeClicks(0) }
 
 func (c *fakeClicks) Last() uint64 {
 	c.mu.Lock()
@@ -124,7 +125,7 @@ func (s *fakeSinks) call(name, what string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if name != "warehouse" {
-		return fmt.Errorf("%w: %s", admin.ErrUnknownSink, name)
+		return fmt.Errorf("%w: %s", api.ErrUnknownSink, name)
 	}
 	if s.state != nil {
 		return s.state

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 	"sync"
 	"time"
@@ -29,10 +28,6 @@ type Datasets interface {
 
 	// Unreachable reports whether the last attempt to contact a member failed.
 	Unreachable(node string) bool
-
-	// HandOver waits until other members have all click data that the given member has. It does
-	// nothing if the member is unreachable. The error wraps [api.ErrHandOver] if ctx is done first.
-	HandOver(ctx context.Context, node string) error
 }
 
 // A LocalDataset is a dataset that is stored on this node.
@@ -46,26 +41,6 @@ type LocalDataset struct {
 	// period, which [Datasets.Locate] may not have known yet.
 	Gaps []api.ReportGap
 }
-
-// memberDatasets implements [Datasets] for a cluster in which each member has only its own clicks.
-type memberDatasets struct{ store Store }
-
-func (d memberDatasets) Locate(time.Time) (list []reporting.Dataset) {
-	for _, m := range d.store.Members() {
-		list = append(list, reporting.Dataset{Name: m.ID, Node: m.ID, Sources: []string{m.ID}})
-	}
-	return list
-}
-
-func (memberDatasets) Use(name string, _ func(LocalDataset) error) error {
-	return fmt.Errorf("this node has no copy of the clicks of %q", name)
-}
-
-func (memberDatasets) Damaged(string) bool { return false }
-
-func (memberDatasets) Unreachable(string) bool { return false }
-
-func (memberDatasets) HandOver(context.Context, string) error { return nil }
 
 const (
 	// datasetHeader names the dataset that a forwarded query is about. Without it, the query is
@@ -93,16 +68,16 @@ type datasetQuery func(ctx context.Context, name string, d LocalDataset) (any, e
 //
 // Each dataset contributes at most one result, however many nodes have it. No click is therefore
 // counted twice, even if the nodes disagree about who owns a dataset.
-func (s *Server) queryDatasets(r *request, since time.Time, timeout time.Duration, local datasetQuery) ([]reporting.Response, error) {
-	list := s.opts.Datasets.Locate(since)
+func (a *ClicksAPI) queryDatasets(r *Request, since time.Time, timeout time.Duration, local datasetQuery) ([]reporting.Response, error) {
+	list := a.Datasets.Locate(since)
 	responses, errs := make([]reporting.Response, len(list)), make([]error, len(list))
 	var all sync.WaitGroup
 	for i, d := range list {
-		all.Go(func() { responses[i], errs[i] = s.queryDataset(r, d, timeout, local) })
+		all.Go(func() { responses[i], errs[i] = a.queryDataset(r, d, timeout, local) })
 	}
 	all.Wait()
 	for i, d := range list {
-		if d.Name == s.opts.NodeID && errs[i] != nil {
+		if d.Name == a.Router.NodeID && errs[i] != nil {
 			return nil, errs[i]
 		}
 	}
@@ -112,7 +87,7 @@ func (s *Server) queryDatasets(r *request, since time.Time, timeout time.Duratio
 // queryDataset queries the sources of d in order, and returns the first successful response. It only
 // returns one from damaged files if there is no other. If all sources fail, it returns a response
 // without a result, and the first error.
-func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Duration, local datasetQuery) (reporting.Response, error) {
+func (a *ClicksAPI) queryDataset(r *Request, d reporting.Dataset, timeout time.Duration, local datasetQuery) (reporting.Response, error) {
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
 	ctx, cancel := context.WithCancel(r.Context())
@@ -128,7 +103,7 @@ func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Dura
 			node := d.Sources[started]
 			started++
 			attempts.Go(func() {
-				response, err := s.querySource(ctx, r, d, node, timeout, local)
+				response, err := a.querySource(ctx, r, d, node, timeout, local)
 				outcomes <- outcome{response, err}
 			})
 		}
@@ -152,7 +127,7 @@ func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Dura
 			}
 			startNext()
 		case <-tick.C:
-			if s.opts.Datasets.Unreachable(d.Sources[started-1]) {
+			if a.Datasets.Unreachable(d.Sources[started-1]) {
 				if damaged != nil {
 					return *damaged, nil
 				}
@@ -167,36 +142,36 @@ func (s *Server) queryDataset(r *request, d reporting.Dataset, timeout time.Dura
 }
 
 // querySource queries the dataset d on one node, which may be this node.
-func (s *Server) querySource(ctx context.Context, r *request, d reporting.Dataset, node string, timeout time.Duration, local datasetQuery) (reporting.Response, error) {
-	if node == s.opts.NodeID {
-		return s.queryLocalDataset(ctx, d, local)
+func (a *ClicksAPI) querySource(ctx context.Context, r *Request, d reporting.Dataset, node string, timeout time.Duration, local datasetQuery) (reporting.Response, error) {
+	if node == a.Router.NodeID {
+		return a.queryLocalDataset(ctx, d, local)
 	}
 	response := reporting.Response{Dataset: d}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	v := s.queryNode(ctx, r, node, http.Header{datasetHeader: {d.Name}})
-	if v.err != nil {
-		return response, v.err
+	v := a.Router.QueryNode(ctx, r, node, http.Header{datasetHeader: {d.Name}})
+	if v.Err != nil {
+		return response, v.Err
 	}
-	if v.status != http.StatusOK {
-		return response, api.NewProblem(api.KindNoAnswer, "node %q responded with status %d", node, v.status)
+	if v.Status != http.StatusOK {
+		return response, api.NewProblem(api.KindNoAnswer, "node %q responded with status %d", node, v.Status)
 	}
-	response.Body, response.Damaged = v.body, v.header.Get(damagedHeader) != ""
-	if text := v.header.Get(gapsHeader); text != "" {
+	response.Body, response.Damaged = v.Body, v.Header.Get(damagedHeader) != ""
+	if text := v.Header.Get(gapsHeader); text != "" {
 		var gaps []api.ReportGap
 		if err := json.Unmarshal([]byte(text), &gaps); err != nil {
 			return response, err
 		}
 		response.AddGaps(gaps)
 	}
-	if text := v.header.Get(missingSinceHeader); text != "" {
+	if text := v.Header.Get(missingSinceHeader); text != "" {
 		return response, response.MissingSince.UnmarshalText([]byte(text))
 	}
 	return response, nil
 }
 
 // queryLocalDataset runs query on the dataset d, which is stored on this node.
-func (s *Server) queryLocalDataset(ctx context.Context, d reporting.Dataset, query datasetQuery) (response reporting.Response, err error) {
+func (a *ClicksAPI) queryLocalDataset(ctx context.Context, d reporting.Dataset, query datasetQuery) (response reporting.Response, err error) {
 	response.Dataset = d
 	use := func(local LocalDataset) (err error) {
 		response.MissingSince = local.MissingSince
@@ -204,22 +179,22 @@ func (s *Server) queryLocalDataset(ctx context.Context, d reporting.Dataset, que
 		response.Value, err = query(ctx, d.Name, local)
 		return err
 	}
-	if d.Name == s.opts.NodeID {
-		err = use(LocalDataset{Stats: s.opts.Stats, Reports: s.opts.Reports})
+	if d.Name == a.Router.NodeID {
+		err = use(LocalDataset{Stats: a.Counts.Link, Reports: a.Reports})
 	} else {
-		err = s.opts.Datasets.Use(d.Name, use)
+		err = a.Datasets.Use(d.Name, use)
 	}
-	response.Damaged = s.opts.Datasets.Damaged(d.Name)
+	response.Damaged = a.Datasets.Damaged(d.Name)
 	return response, err
 }
 
-// serveDataset responds to a request from [Server.queryDatasets] on another node.
-func (s *Server) serveDataset(w *response, r *request, query datasetQuery) error {
+// serveDataset responds to a request from [API.queryDatasets] on another node.
+func (a *ClicksAPI) serveDataset(w *Response, r *Request, query datasetQuery) error {
 	name := r.Header.Get(datasetHeader)
 	if name == "" {
-		name = s.opts.NodeID
+		name = a.Router.NodeID
 	}
-	result, err := s.queryLocalDataset(r.Context(), reporting.Dataset{Name: name}, query)
+	result, err := a.queryLocalDataset(r.Context(), reporting.Dataset{Name: name}, query)
 	if result.Damaged {
 		w.Header().Set(damagedHeader, "true")
 	}
@@ -236,5 +211,5 @@ func (s *Server) serveDataset(w *response, r *request, query datasetQuery) error
 		}
 		w.Header().Set(gapsHeader, string(gaps))
 	}
-	return w.json(http.StatusOK, result.Value)
+	return w.JSON(http.StatusOK, result.Value)
 }

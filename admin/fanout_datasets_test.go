@@ -32,7 +32,7 @@ func TestAGapThatIsRecordedDuringAQueryIsReported(t *testing.T) {
 		{Node: "gone", From: testTime.Add(-9 * time.Hour), To: testTime.Add(-8 * time.Hour)},
 		{Node: "gone", From: testTime.Add(-time.Hour), To: testTime},
 	}
-	c := newFakeClusterWith(t, func(o *admin.Options) {
+	c := newFakeClusterWith(t, func(o *options) {
 		o.Datasets = takenDataset{local: admin.LocalDataset{Stats: o.Stats, Gaps: gaps}}
 	}, "a", "b")
 	c.nodes["a"].addLink("deal", "https://e.com/")

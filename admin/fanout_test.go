@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore"
 )
@@ -89,7 +88,7 @@ func TestChangeSinksOnOtherNodes(t *testing.T) {
 		t.Errorf("got %v and %v", a.calls, b.calls)
 	}
 	var got sinkResultsJSON
-	b.state = fmt.Errorf("%w: detached", admin.ErrSinkState)
+	b.state = fmt.Errorf("%w: detached", api.ErrSinkState)
 	tell("node=all", "").want(t, 200, "").json(t, &got)
 	if fmt.Sprint(got) != "{[{a}] [{b {urn:turnout:problem:sink-state}}] []}" {
 		t.Errorf("got %v", got)

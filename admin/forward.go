@@ -20,12 +20,12 @@ import (
 
 // Headers used for forwarding.
 const (
-	forwardedHeader = "Turnout-Forwarded" // ID of the forwarding node, in requests
-	// principalHeader identifies the caller of a forwarded request, in the format of
+	ForwardedHeader = "Turnout-Forwarded" // ID of the forwarding node, in requests
+	// CallerHeader identifies the caller of a forwarded request, in the format of
 	// principal.String.
-	principalHeader = "Turnout-Principal"
-	// ownerHeader has the session.Owner of that caller.
-	ownerHeader = "Turnout-Session-Owner"
+	CallerHeader = "Turnout-Principal"
+	// OwnerHeader has the session.Owner of that caller.
+	OwnerHeader = "Turnout-Session-Owner"
 	// servedByHeader is a response header with the ID of the node that served the request.
 	servedByHeader = "Turnout-Served-By"
 )
@@ -40,41 +40,57 @@ const streamCatchUpTimeout = time.Minute
 
 // destination returns the ID of the node that must serve r. It fails if r was already forwarded and
 // belongs to yet another node.
-func (s *Server) destination(r *request) (to string, err error) {
-	to = s.opts.NodeID
+func (rt *Router) destination(r *Request) (to string, err error) {
+	to = rt.NodeID
 	switch {
-	case r.route.leader:
-		leader, ok := s.opts.Store.Leader()
-		if fenced := s.opts.Store.Fenced(); !ok && fenced != nil && r.caller.forwardedBy == "" {
+	case r.Route.Runs == OnLeader:
+		leader, ok := rt.store.Leader()
+		if fenced := rt.store.Fenced(); !ok && fenced != nil && r.Caller.ForwardedBy == "" {
 			return "", fenced // a node with failed storage cannot learn who the leader is
 		} else if !ok {
 			return "", api.NewProblem(api.KindNoLeader, "no leader is known").Retry(time.Second)
 		}
 		to = leader.ID
-	case r.route.owner != nil:
-		if to = r.route.owner(r.param); !slices.Contains(s.memberIDs(), to) {
-			return "", api.NewProblem(api.KindNotFound, "no node has %q", api.Clip(r.param))
+	case r.Route.Owner != nil:
+		if to = r.Route.Owner(r.Param); !slices.Contains(rt.MemberIDs(), to) {
+			return "", api.NewProblem(api.KindNotFound, "no node has %q", api.Clip(r.Param))
 		}
-	case slices.Contains(r.route.params, "node"):
-		if v := r.query.Get("node"); v != "" && v != allNodes {
+	case slices.Contains(r.Route.Params, "node"):
+		if v := r.Query.Get("node"); v != "" && v != AllNodes {
 			to = v
 		}
-		if !slices.Contains(s.memberIDs(), to) {
-			return "", api.NewProblem(api.KindBadParameter, "node: there is no node %q, want %s or %s", api.Clip(to), strings.Join(s.memberIDs(), ", "), allNodes).At("node", to)
+		if !slices.Contains(rt.MemberIDs(), to) {
+			return "", api.NewProblem(api.KindBadParameter, "node: there is no node %q, want %s or %s", api.Clip(to), strings.Join(rt.MemberIDs(), ", "), AllNodes).At("node", to)
 		}
 	}
 	switch {
-	case to == s.opts.NodeID || r.caller.forwardedBy == "":
+	case to == rt.NodeID || r.Caller.ForwardedBy == "":
 		return to, nil
-	case r.route.leader:
-		return "", api.NewProblem(api.KindNoLeader, "node %q forwarded the call to node %q as the leader, but that node thinks %q is the leader", r.caller.forwardedBy, s.opts.NodeID, to).Retry(time.Second)
+	case r.Route.Runs == OnLeader:
+		return "", api.NewProblem(api.KindNoLeader, "node %q forwarded the call to node %q as the leader, but that node thinks %q is the leader", r.Caller.ForwardedBy, rt.NodeID, to).Retry(time.Second)
 	}
-	return "", api.NewProblem(api.KindNoAnswer, "node %q asked node %q for data that belongs to node %q", r.caller.forwardedBy, s.opts.NodeID, to).Retry(time.Second)
+	return "", api.NewProblem(api.KindNoAnswer, "node %q asked node %q for data that belongs to node %q", r.Caller.ForwardedBy, rt.NodeID, to).Retry(time.Second)
 }
 
-// memberIDs returns the IDs of all members, including this node.
-func (s *Server) memberIDs() []string {
-	members := s.opts.Store.Members()
+// IsVoter reports whether the node with the given ID is a voting member.
+func (rt *Router) IsVoter(id string) bool {
+	m, ok := rt.store.Member(id)
+	return ok && m.Role == raftstore.Voter
+}
+
+// checkForwarder returns a problem if a replica has forwarded a write whose route doesn't allow that. A member
+// is trusted to have authenticated its client, so a replica could otherwise grant rights that outlast its membership.
+func (rt *Router) checkForwarder(r *Request) error {
+	from := r.Header.Get(ForwardedHeader)
+	if !r.Forwarded || r.Route.method() == http.MethodGet || r.Route.ViaReplica || rt.IsVoter(from) {
+		return nil
+	}
+	return api.NewProblem(api.KindForbidden, "%s %s changes permissions, and node %q is a replica: make the call on a voter", r.Method, api.Clip(r.URL.Path), from)
+}
+
+// MemberIDs returns the IDs of all members, including this node.
+func (rt *Router) MemberIDs() []string {
+	members := rt.store.Members()
 	ids := make([]string, len(members))
 	for i, m := range members {
 		ids[i] = m.ID
@@ -84,24 +100,24 @@ func (s *Server) memberIDs() []string {
 
 // sendToPeer sends r to another node and returns when the response header arrives. An error that
 // wraps [raftstore.ErrNoLeader] means that nothing was sent.
-func (s *Server) sendToPeer(to string, r *http.Request) (*http.Response, error) {
-	m, ok := s.opts.Store.Member(to)
+func (rt *Router) sendToPeer(to string, r *http.Request) (*http.Response, error) {
+	m, ok := rt.store.Member(to)
 	if !ok {
 		return nil, fmt.Errorf("%w: there is no node %q", raftstore.ErrNoLeader, to)
 	}
-	return s.opts.Forward(r.Context(), m, r)
+	return rt.network.Forward(r.Context(), m, r)
 }
 
 // retryLeader returns the ID of the leader on which to retry r, or "" if r must not be retried. A
 // retry is possible if r can be sent again unchanged and err shows that this node lost its
 // leadership before writing anything.
-func (s *Server) retryLeader(w *response, r *request, err error) string {
+func (rt *Router) retryLeader(w *Response, r *Request, err error) string {
 	refused := errors.Is(err, raftstore.ErrNoLeader) || errors.Is(err, raftstore.ErrFenced)
 	refused = refused && !errors.Is(err, raftstore.ErrOutcomeUnknown)
-	if !refused || !r.route.leader || r.route.noRetry || r.route.body == streamedBody || r.caller.forwardedBy != "" || w.status != 0 {
+	if !refused || r.Route.Runs != OnLeader || r.Route.NoRetry || r.Route.Body.kind == streamedBody || r.Caller.ForwardedBy != "" || w.Status != 0 {
 		return ""
 	}
-	if leader, ok := s.opts.Store.Leader(); ok && leader.ID != s.opts.NodeID {
+	if leader, ok := rt.store.Leader(); ok && leader.ID != rt.NodeID {
 		return leader.ID
 	}
 	return ""
@@ -109,44 +125,44 @@ func (s *Server) retryLeader(w *response, r *request, err error) string {
 
 // forward sends r to another node and passes its response on to the client. If that node is no
 // longer the leader, a buffered write is retried once on the next leader.
-func (s *Server) forward(w *response, r *request, to string) error {
+func (rt *Router) forward(w *Response, r *Request, to string) error {
 	r.forwardTo = to
 	switch {
-	case r.route.method == http.MethodGet:
-		return s.relay(w, r)
-	case r.route.body == streamedBody:
-		return s.forwardStream(w, r)
+	case r.Route.method() == http.MethodGet:
+		return rt.relay(w, r)
+	case r.Route.Body.kind == streamedBody:
+		return rt.forwardStream(w, r)
 	}
-	if r.route.body == bufferedBody {
-		if _, err := r.body(w); err != nil {
+	if r.Route.Body.kind == bufferedBody {
+		if _, err := r.ReadBody(w); err != nil {
 			return err
 		}
 	}
-	if leader, ok := s.opts.Store.Member(to); ok && r.route.writesLink && !leader.SupportsVariantIDs() {
-		body, err := withoutVariantIDs(r.raw, to)
+	if leader, ok := rt.store.Member(to); ok && r.Route.WritesLink && !leader.SupportsVariantIDs() {
+		body, err := withoutVariantIDs(r.Raw, to)
 		if err != nil {
 			return err
 		}
-		r.raw = body
+		r.Raw = body
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	res, err := s.roundTrip(ctx, r, nil)
-	if err == nil && r.route.leader && !r.route.noRetry && res.isNoLeader() {
-		switch next := s.nextLeader(ctx, to); next {
+	res, err := rt.roundTrip(ctx, r, nil)
+	if err == nil && r.Route.Runs == OnLeader && !r.Route.NoRetry && res.isNoLeader() {
+		switch next := rt.nextLeader(ctx, to); next {
 		case "":
-		case s.opts.NodeID:
+		case rt.NodeID:
 			r.forwardTo = ""
-			return r.conflictProblem(s.handle(w, r))
+			return r.conflictProblem(rt.handle(w, r))
 		default:
 			r.forwardTo = next
-			res, err = s.roundTrip(ctx, r, nil)
+			res, err = rt.roundTrip(ctx, r, nil)
 		}
 	}
 	if err != nil {
-		return s.forwardFailed(r, err)
+		return rt.forwardFailed(r, err)
 	}
-	return s.writePeerResponse(ctx, w, r, res)
+	return rt.writePeerResponse(ctx, w, r, res)
 }
 
 const (
@@ -158,13 +174,13 @@ const (
 )
 
 // nextLeader waits for a leader other than previous and returns its ID, or "" on timeout.
-func (s *Server) nextLeader(ctx context.Context, previous string) string {
+func (rt *Router) nextLeader(ctx context.Context, previous string) string {
 	ctx, cancel := context.WithTimeout(ctx, nextLeaderTimeout)
 	defer cancel()
 	tick := time.NewTicker(nextLeaderPoll)
 	defer tick.Stop()
 	for {
-		if leader, ok := s.opts.Store.Leader(); ok && leader.ID != previous {
+		if leader, ok := rt.store.Leader(); ok && leader.ID != previous {
 			return leader.ID
 		}
 		select {
@@ -177,15 +193,15 @@ func (s *Server) nextLeader(ctx context.Context, previous string) string {
 
 // forwardStream forwards a write with a streamed body. The body is not buffered, and is not read
 // until the other node responds with 100 Continue.
-func (s *Server) forwardStream(w *response, r *request) error {
-	if err := r.checkEncoding(); err != nil {
+func (rt *Router) forwardStream(w *Response, r *Request) error {
+	if err := r.CheckEncoding(); err != nil {
 		return err
 	}
 	body := &relayedBody{body: r.Body, rc: http.NewResponseController(w)}
 	if r.ContentLength == 0 {
 		body.err = io.EOF // an empty body is never read
 	}
-	res, err := s.roundTrip(r.Context(), r, body)
+	res, err := rt.roundTrip(r.Context(), r, body)
 	if complete := body.stop(); !complete {
 		w.Header().Set("Connection", "close") // avoid reading the rest of the body
 	}
@@ -193,27 +209,27 @@ func (s *Server) forwardStream(w *response, r *request) error {
 		return api.NewProblem(api.KindIncompleteBody, "%s; %s", readErr, r.partialBodyOutcome())
 	}
 	if err != nil {
-		return s.forwardFailed(r, err)
+		return rt.forwardFailed(r, err)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), streamCatchUpTimeout)
 	defer cancel()
-	return s.writePeerResponse(ctx, w, r, res)
+	return rt.writePeerResponse(ctx, w, r, res)
 }
 
 // partialBodyOutcome returns a message that describes the effect of a forwarded write whose body
 // was truncated. The leader cannot supply this message, because the connection to it has been
 // aborted.
-func (r *request) partialBodyOutcome() string {
-	q := r.query
-	if r.route.wholeBody || q.Get("mode") == "replace" || q.Get("strict") == "true" || q.Get("dry_run") == "true" {
+func (r *Request) partialBodyOutcome() string {
+	q := r.Query
+	if r.Route.Body.whole || q.Get("mode") == "replace" || q.Get("strict") == "true" || q.Get("dry_run") == "true" {
 		return "nothing was changed"
 	}
 	return "the part that was received may have been applied"
 }
 
-// newPeerRequest returns a copy of r for another node, with the given query and body. It replaces
+// NewPeerRequest returns a copy of r for another node, with the given query and body. It replaces
 // the client's credentials with headers that identify the caller.
-func (s *Server) newPeerRequest(ctx context.Context, r *request, query string, body io.Reader) (*http.Request, error) {
+func (rt *Router) NewPeerRequest(ctx context.Context, r *Request, query string, body io.Reader) (*http.Request, error) {
 	out, err := http.NewRequestWithContext(ctx, r.Method, "/", body)
 	if err != nil {
 		return nil, fmt.Errorf("forward call: %w", err)
@@ -224,11 +240,11 @@ func (s *Server) newPeerRequest(ctx context.Context, r *request, query string, b
 	out.Header.Del("Cookie")
 	out.Header.Del("Expect")
 	out.Header.Del("Content-Length")
-	out.Header.Set(forwardedHeader, s.opts.NodeID)
-	out.Header.Set(principalHeader, r.caller.String())
-	out.Header.Set(ownerHeader, string(r.caller.owner))
+	out.Header.Set(ForwardedHeader, rt.NodeID)
+	out.Header.Set(CallerHeader, r.Caller.String())
+	out.Header.Set(OwnerHeader, string(r.Caller.Owner))
 	out.Header.Set(clientHeader, r.clientAddress())
-	if r.caller.console {
+	if r.Caller.Console {
 		out.Header.Set(consoleHeader, "true")
 	}
 	return out, nil
@@ -254,63 +270,74 @@ func copyHeader(to, from http.Header) {
 	}
 }
 
-// A peerResponse is a fully read response from another node.
-type peerResponse struct {
-	status int
-	header http.Header
-	body   []byte
+// A PeerResponse is a fully read response from another node.
+type PeerResponse struct {
+	Status int
+	Header http.Header
+	Body   []byte
 }
 
 // isNoLeader reports whether the node rejected the request because it is not the leader.
-func (a *peerResponse) isNoLeader() bool {
+func (a *PeerResponse) isNoLeader() bool {
 	var p api.Problem
-	return a.status == http.StatusServiceUnavailable && json.Unmarshal(a.body, &p) == nil && p.HasKind(api.KindNoLeader)
+	return a.Status == http.StatusServiceUnavailable && json.Unmarshal(a.Body, &p) == nil && p.HasKind(api.KindNoLeader)
 }
 
 // roundTrip sends r to the node r.forwardTo and reads the whole response, so that the client never
 // receives a partial response. If body is nil, r's buffered body is sent.
-func (s *Server) roundTrip(ctx context.Context, r *request, body *relayedBody) (peerResponse, error) {
+func (rt *Router) roundTrip(ctx context.Context, r *Request, body *relayedBody) (PeerResponse, error) {
 	var from io.Reader
 	switch {
 	case body != nil:
 		from = body
-	case len(r.raw) > 0:
-		from = bytes.NewReader(r.raw)
+	case len(r.Raw) > 0:
+		from = bytes.NewReader(r.Raw)
 	}
-	out, err := s.newPeerRequest(ctx, r, r.URL.RawQuery, from)
+	out, err := rt.NewPeerRequest(ctx, r, r.URL.RawQuery, from)
 	if err != nil {
-		return peerResponse{}, err
+		return PeerResponse{}, err
 	}
 	if body != nil {
 		out.ContentLength = r.ContentLength
 		out.Header.Set("Expect", "100-continue")
 	}
-	res, err := s.sendToPeer(r.forwardTo, out)
+	res, err := rt.sendToPeer(r.forwardTo, out)
 	if err != nil {
-		return peerResponse{}, err
+		return PeerResponse{}, err
 	}
 	return readPeerResponse(res, maxForwardResponse)
 }
 
+// ForwardWithBody sends r to another node with body in place of its own, and returns the whole response.
+func (rt *Router) ForwardWithBody(ctx context.Context, r *Request, to string, body []byte) (PeerResponse, error) {
+	r.forwardTo = to
+	r.Raw = body
+	res, err := rt.roundTrip(ctx, r, nil)
+	if err != nil {
+		return res, rt.forwardFailed(r, err)
+	}
+	return res, nil
+}
+
 // readPeerResponse reads and closes the body of res. It fails if the body exceeds limit bytes.
-func readPeerResponse(res *http.Response, limit int64) (peerResponse, error) {
+func readPeerResponse(res *http.Response, limit int64) (PeerResponse, error) {
 	defer res.Body.Close()
 	b, err := io.ReadAll(io.LimitReader(res.Body, limit+1))
 	if err == nil && int64(len(b)) > limit {
 		err = fmt.Errorf("the answer is larger than %d bytes", limit)
 	}
-	return peerResponse{res.StatusCode, res.Header, b}, err
+	return PeerResponse{res.StatusCode, res.Header, b}, err
 }
 
 // forwardFailed returns the problem for a forwarded write that got no response. The outcome is
 // unknown unless err shows that nothing was sent.
-func (s *Server) forwardFailed(r *request, err error) error {
+func (rt *Router) forwardFailed(r *Request, err error) error {
 	if !errors.Is(err, raftstore.ErrNoLeader) {
-		s.metrics.forwarded.WithLabelValues("lost").Inc()
+		rt.metrics.forwarded.WithLabelValues("lost").Inc()
 		return api.NewProblem(api.KindOutcomeUnknown, "node %q received the write and did not respond; read before you retry", r.forwardTo).WithCause(err)
 	}
-	s.metrics.forwarded.WithLabelValues("unsent").Inc()
-	if r.route.leader {
+	rt.metrics.forwarded.WithLabelValues("unsent").Inc()
+	if r.Route.Runs == OnLeader {
 		return api.NewProblem(api.KindNoLeader, "node %q, the leader, is unreachable", r.forwardTo).Retry(time.Second).WithCause(err)
 	}
 	return api.NewProblem(api.KindNoAnswer, "node %q is unreachable; nothing was changed", r.forwardTo).Retry(time.Second).WithCause(err)
@@ -318,29 +345,29 @@ func (s *Server) forwardFailed(r *request, err error) error {
 
 // writePeerResponse passes res on to the client. For a write served by the leader, it first waits
 // until this node has applied the write (I10).
-func (s *Server) writePeerResponse(ctx context.Context, w *response, r *request, res peerResponse) error {
-	done := res.status < 300
-	index, err := strconv.ParseUint(res.header.Get("Turnout-Index"), 10, 64)
-	if err == nil && r.route.leader && !(r.route.removesNode && r.param == s.opts.NodeID) {
-		if err = s.opts.Store.WaitApplied(ctx, index); err == nil {
-			w.raiseIndex(index)
-			if done && r.route.body != noBody {
-				s.awaitLeases(r)
+func (rt *Router) writePeerResponse(ctx context.Context, w *Response, r *Request, res PeerResponse) error {
+	done := res.Status < 300
+	index, err := strconv.ParseUint(res.Header.Get("Turnout-Index"), 10, 64)
+	if err == nil && r.Route.Runs == OnLeader && !(r.Route.RemovesNode && r.Param == rt.NodeID) {
+		if err = rt.store.WaitApplied(ctx, index); err == nil {
+			w.RaiseIndex(index)
+			if done && r.Route.Body.kind != noBody {
+				rt.AwaitLeases(r)
 			}
 		} else if done {
-			s.metrics.forwarded.WithLabelValues("unshown").Inc()
+			rt.metrics.forwarded.WithLabelValues("unshown").Inc()
 			return api.NewProblem(api.KindOutcomeUnknown, "node %q made the change at index %d, which this node has not applied yet; a read with min_index=%d waits for it", r.forwardTo, index, index).WithCause(err)
 		}
 	}
-	s.metrics.forwarded.WithLabelValues("answered").Inc()
-	s.copyPeerHeader(w, r, res.header)
-	w.WriteHeader(res.status)
-	w.Write(res.body) // fails only if the client has disconnected
+	rt.metrics.forwarded.WithLabelValues("answered").Inc()
+	rt.copyPeerHeader(w, r, res.Header)
+	w.WriteHeader(res.Status)
+	w.Write(res.Body) // fails only if the client has disconnected
 	return nil
 }
 
 // copyPeerHeader copies another node's response header h to w.
-func (s *Server) copyPeerHeader(w *response, r *request, h http.Header) {
+func (rt *Router) copyPeerHeader(w *Response, r *Request, h http.Header) {
 	index := w.Header().Get("Turnout-Index")
 	closing := w.Header().Get("Connection")
 	copyHeader(w.Header(), h)
@@ -379,4 +406,20 @@ func withoutVariantIDs(body []byte, leader string) ([]byte, error) {
 	}
 	fields["split"] = api.Encode(split)
 	return api.Encode(fields), nil
+}
+
+// leaseTimeout limits how long a write waits for this node to lease (reserve) a share of a link's
+// max_clicks.
+const leaseTimeout = time.Second
+
+// AwaitLeases waits until this node has reserved a share of the clicks of each new click limit, so
+// that the client can try the link here immediately. It does nothing for a forwarded request,
+// because that client uses another node.
+func (rt *Router) AwaitLeases(r *Request) {
+	if r.Caller.ForwardedBy != "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), leaseTimeout)
+	defer cancel()
+	rt.leases.AwaitLeases(ctx)
 }

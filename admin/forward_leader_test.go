@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
@@ -54,7 +53,7 @@ func TestTransferIsNotMadeTwice(t *testing.T) {
 
 // A deadlineRecorder records the context deadline of each step of a write.
 type deadlineRecorder struct {
-	admin.Store
+	wholeStore
 	deadlines *[]time.Time
 }
 
@@ -65,12 +64,12 @@ func (c deadlineRecorder) record(ctx context.Context) {
 
 func (c deadlineRecorder) Linearize(ctx context.Context) error {
 	c.record(ctx)
-	return c.Store.Linearize(ctx)
+	return c.wholeStore.Linearize(ctx)
 }
 
 func (c deadlineRecorder) Put(ctx context.Context, l *link.Link, p raftstore.Precondition) (raftstore.PutResult, error) {
 	c.record(ctx)
-	return c.Store.Put(ctx, l, p)
+	return c.wholeStore.Put(ctx, l, p)
 }
 
 // All steps and retries of a write share one deadline.
@@ -80,7 +79,7 @@ func TestOneDeadline(t *testing.T) {
 			c := newFakeCluster(t, "a", "b")
 			store := c.nodes["a"].store
 			var until []time.Time
-			b := newTestServer(t, func(o *admin.Options) {
+			b := newTestServer(t, func(o *options) {
 				c.join(o.Store.(*fakeNode), "b")
 				by := deadlineRecorder{o.Store, &until}
 				o.NodeID, o.AdminTokens, o.Store = "b", fixedAdminTokens{rootOf("b")}, by

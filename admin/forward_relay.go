@@ -12,9 +12,9 @@ import (
 	"turnout/api"
 )
 
-// peerHeaderTimeout limits the wait for another node's response to a read. For a streamed response
+// PeerHeaderTimeout limits the wait for another node's response to a read. For a streamed response
 // it covers only the header.
-const peerHeaderTimeout = 2 * time.Second
+const PeerHeaderTimeout = 2 * time.Second
 
 // A relayedBody is a client's request body that is streamed to another node. The HTTP transport
 // reads it in its own goroutine, possibly after the handler has finished.
@@ -56,7 +56,7 @@ func (b *relayedBody) Read(p []byte) (int, error) {
 func (b *relayedBody) Close() error { return nil }
 
 // stop makes future reads fail and reports whether the whole body was read. It does not interrupt a
-// pending read, because [Server.drainBody] could then no longer read the rest of the body.
+// pending read, because [Router.drainBody] could then no longer read the rest of the body.
 // drainBody ends the pending read instead.
 func (b *relayedBody) stop() (complete bool) {
 	b.mu.Lock()
@@ -75,46 +75,46 @@ func (b *relayedBody) readError() error {
 	return &bodyError{b.err}
 }
 
-// getFromPeer sends a read request to another node and waits up to peerHeaderTimeout for the
+// GetFromPeer sends a read request to another node and waits up to PeerHeaderTimeout for the
 // response header. cancel must cancel the context of out.
-func (s *Server) getFromPeer(to string, out *http.Request, cancel context.CancelFunc) (*http.Response, error) {
-	timer := time.AfterFunc(peerHeaderTimeout, cancel)
-	res, err := s.sendToPeer(to, out)
+func (rt *Router) GetFromPeer(to string, out *http.Request, cancel context.CancelFunc) (*http.Response, error) {
+	timer := time.AfterFunc(PeerHeaderTimeout, cancel)
+	res, err := rt.sendToPeer(to, out)
 	if err == nil && !timer.Stop() {
 		res.Body.Close()
-		err = fmt.Errorf("no answer within %s", peerHeaderTimeout)
+		err = fmt.Errorf("no answer within %s", PeerHeaderTimeout)
 	}
 	return res, err
 }
 
 // relay forwards a read and streams the response to the client.
-func (s *Server) relay(w *response, r *request) error {
+func (rt *Router) relay(w *Response, r *Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	if r.route.endless {
-		defer context.AfterFunc(s.stopping, cancel)()
+	if r.Route.Endless {
+		defer context.AfterFunc(rt.Stopping, cancel)()
 	}
-	out, err := s.newPeerRequest(ctx, r, r.URL.RawQuery, nil)
+	out, err := rt.NewPeerRequest(ctx, r, r.URL.RawQuery, nil)
 	if err != nil {
 		return err
 	}
-	res, err := s.getFromPeer(r.forwardTo, out, cancel)
+	res, err := rt.GetFromPeer(r.forwardTo, out, cancel)
 	if err != nil {
 		return api.NewProblem(api.KindNoAnswer, "node %q does not respond", r.forwardTo).Retry(time.Second).WithCause(err)
 	}
 	defer res.Body.Close()
-	s.copyPeerHeader(w, r, res.Header)
+	rt.copyPeerHeader(w, r, res.Header)
 	w.WriteHeader(res.StatusCode)
-	to := &stream{w: w, flush: true}
-	if r.route.endless {
+	to := &Stream{w: w, Flush: true}
+	if r.Route.Endless {
 		// The other node can't tell when one of this node's admin tokens is replaced.
-		to.check = func() error { return s.recheckToken(r.caller) }
+		to.Check = func() error { return rt.Recheck(r.Caller) }
 	}
 	if err := http.NewResponseController(w).Flush(); err != nil {
 		return err
 	}
 	_, err = io.Copy(to, res.Body)
-	if r.route.endless && ctx.Err() != nil {
+	if r.Route.Endless && ctx.Err() != nil {
 		return nil // cancellation is the normal end of a tail
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
+	"turnout/admin/importer"
 	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
@@ -26,11 +26,11 @@ func TestEveryRouteOnAFollower(t *testing.T) {
 			if got := c.do("b", tt.call); got.status != tt.status {
 				t.Fatalf("got %d, want %d: %s", got.status, tt.status, got.body)
 			}
-			pattern, _, err := admin.FindRoute(httptest.NewRequest(tt.method, tt.path, nil))
+			pattern, _, err := findRoute(httptest.NewRequest(tt.method, tt.path, nil))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if len(c.calls()) == 0 || tt.method == "GET" || !admin.ServedByLeader(tt.method, pattern) {
+			if len(c.calls()) == 0 || tt.method == "GET" || !servedByLeader(tt.method, pattern) {
 				return // some requests go to all nodes, or to the node that holds a postback
 			}
 			c.setLeader("b", "")
@@ -51,7 +51,7 @@ func TestForwardedImportStreams(t *testing.T) {
 	store := c.nodes["a"].store
 	body, file := io.Pipe()
 	go func() {
-		for i := range admin.BatchLinks {
+		for i := range importer.MaxBatchLinks {
 			fmt.Fprintf(file, `{"slug":"s%d","target":"https://e.com/"}`+"\n", i)
 		}
 		testwait.True(t, "the leader has written a batch", func() bool { return store.AppliedIndex() > 100 }) // send the rest only after the leader has written a batch
@@ -64,7 +64,7 @@ func TestForwardedImportStreams(t *testing.T) {
 	}
 	var res api.ImportResult
 	got.want(t, 200, "").json(t, &res)
-	if res.Created != admin.BatchLinks+1 || got.header.Get("Turnout-Served-By") != "a" {
+	if res.Created != importer.MaxBatchLinks+1 || got.header.Get("Turnout-Served-By") != "a" {
 		t.Errorf("created %d links on %q", res.Created, got.header.Get("Turnout-Served-By"))
 	}
 }

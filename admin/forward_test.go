@@ -30,13 +30,45 @@ func TestWriteOnFencedNode(t *testing.T) {
 	}
 }
 
+// A replica can forward changes to links, but not changes to permissions.
+func TestReplicaCannotChangePermissions(t *testing.T) {
+	a := newTestServer(t)
+	forward := func(from, method, path string) *httptest.ResponseRecorder {
+		r := httptest.NewRequest(method, path, nil)
+		r.Header.Set("Turnout-Forwarded", from)
+		r.Header.Set("Turnout-Principal", "root admin")
+		w := httptest.NewRecorder()
+		a.server.Peer().ServeHTTP(w, r)
+		return w
+	}
+	const voter, replica = "a", "removed"
+	for _, pattern := range []string{
+		"POST /v1/tokens", "DELETE /v1/tokens/x", "POST /v1/sign-in-links", "POST /v1/restore", "POST /v1/click-keys/rotate",
+		"POST /v1/cluster/join-tokens", "POST /v1/cluster/nodes/c/promote", "DELETE /v1/cluster/nodes/c",
+	} {
+		method, path, _ := strings.Cut(pattern, " ")
+		if w := forward(replica, method, path); w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "make the call on a voter") {
+			t.Errorf("%s from a replica: got %d %s, want a refusal that names the remedy", pattern, w.Code, w.Body)
+		}
+		if w := forward(voter, method, path); w.Code == http.StatusForbidden {
+			t.Errorf("%s from a voter: got %d %s", pattern, w.Code, w.Body)
+		}
+	}
+	for _, pattern := range []string{"GET /v1/cluster", "GET /v1/tokens", "DELETE /v1/links/tokens"} {
+		method, path, _ := strings.Cut(pattern, " ")
+		if w := forward(replica, method, path); w.Code == http.StatusForbidden {
+			t.Errorf("%s from a replica: got %d %s", pattern, w.Code, w.Body)
+		}
+	}
+}
+
 // The leader serves all writes to replicated data, and the reads that only it can serve.
 func TestRoutesOfTheLeader(t *testing.T) {
-	for _, r := range admin.Routes() {
+	for _, r := range allRoutes() {
 		want := r.Method != "GET" && !strings.HasPrefix(r.Pattern, "/v1/sinks/") && !strings.HasPrefix(r.Pattern, "/v1/postbacks/") &&
 			r.Pattern != "/v1/cluster/join" && !strings.HasPrefix(r.Pattern, "/v1/clicks/") && r.Pattern != "/v1/explain" && !strings.HasPrefix(r.Pattern, "/v1/session") ||
 			r.Pattern == "/v1/cluster/everywhere"
-		if got := admin.ServedByLeader(r.Method, r.Pattern); got != want {
+		if got := servedByLeader(r.Method, r.Pattern); got != want {
 			t.Errorf("%s %s: done by the leader: %v, want %v", r.Method, r.Pattern, got, want)
 		}
 	}
@@ -165,7 +197,7 @@ func TestPeerAuthorizes(t *testing.T) {
 }
 
 // A stalledStore never applies new entries.
-type stalledStore struct{ admin.Store }
+type stalledStore struct{ wholeStore }
 
 func (l stalledStore) AppliedIndex() uint64 { return 5 }
 func (l stalledStore) WaitApplied(context.Context, uint64) error {
@@ -175,7 +207,7 @@ func (l stalledStore) WaitApplied(context.Context, uint64) error {
 // A forwarded write that this node has not applied in time is reported as outcome-unknown.
 func TestForwardedWriteNotAppliedLocally(t *testing.T) {
 	c := newFakeCluster(t, "a", "b")
-	behind := newTestServer(t, func(o *admin.Options) {
+	behind := newTestServer(t, func(o *options) {
 		c.join(o.Store.(*fakeNode), "b")
 		o.NodeID, o.AdminTokens, o.Store, o.Forward = "b", fixedAdminTokens{rootOf("b")}, stalledStore{o.Store}, c.forward
 	})
@@ -293,13 +325,13 @@ func (c *fakeCluster) sendTruncated(node, path string) result {
 	return result{res.StatusCode, res.Header, string(b)}
 }
 
-func FuzzPrincipal(f *testing.F) {
+func FuzzCaller(f *testing.F) {
 	for _, v := range []string{"root admin", "abc links:read clicks:read", "x", "", " ", "x  y", "x y "} {
 		f.Add(v)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		again, ok := admin.ParsePrincipal(text)
-		if ok && again != text {
+		caller, ok := admin.ParseCaller(text)
+		if again := caller.String(); ok && again != text {
 			t.Errorf("%q is written as %q", text, again)
 		}
 		if ok && (strings.HasPrefix(text, " ") || !strings.Contains(text, " ")) {

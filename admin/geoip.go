@@ -14,18 +14,18 @@ type GeoIP interface {
 }
 
 // getGeoIP is open to all tokens, because everyone who sees countries must also see their credit.
-func (s *Server) getGeoIP(w *response, r *request) error {
-	status := s.opts.GeoIP.Status()
-	if !r.caller.hasAnyScope(canReadNode) || !r.caller.binding.Empty() {
+func (a *SettingsAPI) getGeoIP(w *Response, r *Request) error {
+	status := a.GeoIP.Status()
+	if !r.Caller.Meets(ReadNode) || !r.Caller.Binding.Empty() {
 		status.Update = nil
 	}
-	return w.json(http.StatusOK, status)
+	return w.JSON(http.StatusOK, status)
 }
 
-func (s *Server) updateGeoIP(w *response, _ *request) error {
-	if settings, _ := s.opts.Store.SettingsWithRevision(); settings.GeoIP == nil {
+func (a *SettingsAPI) updateGeoIP(w *Response, _ *Request) error {
+	if settings, _ := a.Store.SettingsWithRevision(); settings.GeoIP == nil {
 		return api.NewProblem(api.KindNotFound, "there is nothing to update, because the setting geoip names no provider")
 	}
-	s.opts.GeoIP.RequestUpdate()
-	return w.empty(http.StatusAccepted)
+	a.GeoIP.RequestUpdate()
+	return w.Empty(http.StatusAccepted)
 }

@@ -61,7 +61,8 @@ type testServer struct {
 	limits *fakeLimits
 	node   *fakeNode
 	ready  error
-	server *admin.Server
+	server *admin.Router
+	areas  admin.Options
 	base   string
 	spool  string
 	log    *safeBuffer
@@ -72,7 +73,7 @@ type testServer struct {
 	explainer *fakeExplainer
 }
 
-func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
+func newTestServer(t testing.TB, change ...func(*options)) *testServer {
 	t.Helper()
 	now := func() time.Time { return testTime }
 	a := &testServer{
@@ -80,7 +81,7 @@ func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
 		explainer: &fakeExplainer{}, spool: t.TempDir(), log: &safeBuffer{}, spec: loadSpec(t), begun: make(chan struct{}, 1),
 	}
 	a.node = &fakeNode{a.store, &fakeBans{at: 12}, &fakeKeys{}, a.limits, &fakeMembers{id: "a"}}
-	o := admin.Options{
+	o := options{
 		NodeID: "a", Store: a.node, Replace: a.store.Replace, Clicks: a.clicks, Sinks: a.sinks, Stats: a.stats.link, Reports: a.stats,
 		Explainer: a.explainer, Postbacks: &fakePostbacks{node: "a"}, ReadClickID: readClickID,
 		Mappings: a.node, Bans: a.node, Limits: a.node, Partners: a.node, Postings: a.node,
@@ -94,7 +95,6 @@ func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
 		ImportConversions: fakeImportConversions,
 		Earnings:          func(time.Time, time.Time) ([]costs.Cost, error) { return nil, nil },
 		ImportCosts:       fakeImportCosts,
-		ImportFields:      map[string]func(string) (string, error){salesapi.MappingOfConversions: fakeFieldName, salesapi.MappingOfCosts: fakeFieldName, salesapi.MappingOfEarnings: fakeFieldName},
 		Join:              a.node.Join, NewJoinToken: newJoinToken, RotateCA: a.node.RotateCA,
 		Ledger: func() api.Ledger {
 			return api.Ledger{Node: "a", Counts: clicklog.Counts{AsOf: 3, Served: 4, Logged: 3, Unlogged: 1}, Sinks: a.sinks.Sinks()}
@@ -127,7 +127,11 @@ func newTestServer(t testing.TB, change ...func(*admin.Options)) *testServer {
 	for _, f := range change {
 		f(&o)
 	}
-	a.server = admin.New(o)
+	a.areas = o.areas()
+	var err error
+	if a.server, err = admin.New(a.areas); err != nil {
+		t.Fatal(err)
+	}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

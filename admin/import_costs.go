@@ -17,18 +17,18 @@ import (
 )
 
 // importCosts records the costs in the request body.
-func (s *Server) importCosts(w *response, r *request) error {
-	return s.importDays(w, r, salesapi.MappingOfCosts)
+func (a *SalesAPI) importCosts(w *Response, r *Request) error {
+	return a.importDays(w, r, salesapi.MappingOfCosts)
 }
 
 // importEarnings records the earnings without click IDs in the request body.
-func (s *Server) importEarnings(w *response, r *request) error {
-	return s.importDays(w, r, salesapi.MappingOfEarnings)
+func (a *SalesAPI) importEarnings(w *Response, r *Request) error {
+	return a.importDays(w, r, salesapi.MappingOfEarnings)
 }
 
 // importDays records the amounts by day in the request body. kind says whether they are costs or earnings.
-func (s *Server) importDays(w *response, r *request, kind string) error {
-	m, err := s.importMapping(r, kind)
+func (a *SalesAPI) importDays(w *Response, r *Request, kind string) error {
+	m, err := a.importMapping(r, kind)
 	if err != nil {
 		return err
 	}
@@ -36,24 +36,24 @@ func (s *Server) importDays(w *response, r *request, kind string) error {
 	if err != nil {
 		return err
 	}
-	if o.DryRun, err = r.bool("dry_run"); err != nil {
+	if o.DryRun, err = r.Bool("dry_run"); err != nil {
 		return err
 	}
-	if o.Remove, err = r.bool("remove"); err != nil {
+	if o.Remove, err = r.Bool("remove"); err != nil {
 		return err
 	}
-	if err := r.checkEncoding(); err != nil {
+	if err := r.CheckEncoding(); err != nil {
 		return err
 	}
 	// A new leader may not have applied the latest import yet.
 	if !o.DryRun {
-		if err := s.opts.Store.Linearize(r.Context()); err != nil {
+		if err := a.Store.Linearize(r.Context()); err != nil {
 			return err
 		}
 	}
 	n := salesapi.CostImportResult{TableImportResult: newTableResult(), Sums: map[string]money.Amount{}}
-	err = s.opts.ImportCosts(r.Context(), s.tableSource(w, r), o, &n)
-	s.opts.Logger.Info("import of "+kind, "by", r.caller.id, "dry_run", o.DryRun, "remove", o.Remove, "booked", n.Booked, "changed", n.Changed,
+	err = a.CostFiles.Import(r.Context(), a.Router.TableSource(w, r), o, &n)
+	a.Router.Logger.Info("import of "+kind, "by", r.Caller.ID, "dry_run", o.DryRun, "remove", o.Remove, "booked", n.Booked, "changed", n.Changed,
 		"duplicates", n.Duplicates, "ignored", n.Ignored, "rejected", n.Rejected, "error", err)
 	if errors.Is(err, costs.ErrFull) {
 		p := api.NewProblem(api.KindTooLarge, "%s; remove those of a file with remove=true", err)
@@ -61,12 +61,12 @@ func (s *Server) importDays(w *response, r *request, kind string) error {
 		return p
 	}
 	if err != nil {
-		return tableProblem(err)
+		return TableProblem(err)
 	}
-	if err := s.finishImport(w, r, m, o.DryRun, &n.TableImportResult); err != nil {
+	if err := a.finishImport(w, r, m, o.DryRun, &n.TableImportResult); err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, n)
+	return w.JSON(http.StatusOK, n)
 }
 
 // maxSourceName is the maximum length in bytes of the name of a source of costs.
@@ -92,7 +92,7 @@ func parseAssignments(list []string) (map[string]string, error) {
 // costOptionsOf parses the fields of m into the options of an import.
 func costOptionsOf(m *salesapi.Mapping) (o salesapi.CostTableOptions, err error) {
 	o.TableMapping, o.Source = m.TableMapping, strings.TrimSpace(m.Source)
-	if o.Zone, err = parseZone(m.Zone); err != nil {
+	if o.Zone, err = ParseZone(m.Zone); err != nil {
 		return o, err
 	}
 	if len(o.Source) > maxSourceName || !utf8.ValidString(o.Source) || strings.ContainsFunc(o.Source, unicode.IsControl) {

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/raftstore/link"
 )
 
@@ -196,7 +195,7 @@ func TestReplacementCountsIdenticalRowsOnceAcrossBatches(t *testing.T) {
 	for i := range 3000 { // more than a batch, with this little memory
 		fmt.Fprintf(&rows, "s%d,https://shop.example/\n", i)
 	}
-	a := newTestServer(t, func(o *admin.Options) { o.SpareMemory = func() int64 { return 1 << 20 } })
+	a := newTestServer(t, func(o *options) { o.SpareMemory = func() int64 { return 1 << 20 } })
 	a.post("/v1/import?mode=replace", rows.String()+"s0,https://shop.example/other\n").want(t, 422, "rejected-lines")
 	got := a.post("/v1/import?mode=replace", rows.String()+"s0,https://shop.example/\n").want(t, 200, "")
 	if want := "the same row is also on line 2, and counts once"; !strings.Contains(got.body, want) {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -13,12 +14,14 @@ import (
 	"turnout/internal/iso4217"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
+	"turnout/sales/files/conversionfiles"
+	"turnout/sales/files/costfiles"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/mappings"
 )
 
-func (s *Server) listMappings(w *response, _ *request) error {
-	list := s.opts.Mappings.ListMappings()
+func (a *SalesAPI) listMappings(w *Response, _ *Request) error {
+	list := a.Mappings.ListMappings()
 	out := salesapi.MappingList{Mappings: make([]salesapi.NamedMapping, len(list))}
 	for i, m := range list {
 		out.Mappings[i].Name = m.Name
@@ -26,40 +29,40 @@ func (s *Server) listMappings(w *response, _ *request) error {
 			return err
 		}
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
-func (s *Server) getMapping(w *response, r *request) error {
-	m, err := s.opts.Mappings.Mapping(r.param)
+func (a *SalesAPI) getMapping(w *Response, r *Request) error {
+	m, err := a.Mappings.Mapping(r.Param)
 	if err != nil {
-		return mappingNotFound(err, r.param)
+		return mappingNotFound(err, r.Param)
 	}
-	return w.json(http.StatusOK, m.JSON)
+	return w.JSON(http.StatusOK, m.JSON)
 }
 
-func (s *Server) putMapping(w *response, r *request) error {
+func (a *SalesAPI) putMapping(w *Response, r *Request) error {
 	var m salesapi.Mapping
-	if err := r.decode(w, &m); err != nil {
+	if err := r.Decode(w, &m); err != nil {
 		return err
 	}
-	if err := s.validateMapping(&m); err != nil {
+	if err := a.validateMapping(&m); err != nil {
 		return err
 	}
-	created, err := s.saveMapping(w, r, r.param, &m)
+	created, err := a.saveMapping(w, r, r.Param, &m)
 	if err != nil {
 		return err
 	}
-	return w.upserted(created, m)
+	return w.Upserted(created, m)
 }
 
-func (s *Server) deleteMapping(w *response, r *request) error {
-	ctx, cancel := r.writeContext()
+func (a *SalesAPI) deleteMapping(w *Response, r *Request) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Mappings.DeleteMapping(ctx, r.param)
+	index, err := a.Mappings.DeleteMapping(ctx, r.Param)
 	if err != nil {
-		return mappingNotFound(err, r.param)
+		return mappingNotFound(err, r.Param)
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }
 
 func mappingNotFound(err error, name string) error {
@@ -69,20 +72,20 @@ func mappingNotFound(err error, name string) error {
 	return err
 }
 
-func (s *Server) saveMapping(w *response, r *request, name string, m *salesapi.Mapping) (created bool, err error) {
+func (a *SalesAPI) saveMapping(w *Response, r *Request, name string, m *salesapi.Mapping) (created bool, err error) {
 	body, err := json.Marshal(m)
 	if err != nil {
 		return false, err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	created, index, err := s.opts.Mappings.PutMapping(ctx, mappings.Mapping{Name: name, JSON: body})
-	w.raiseIndex(index)
+	created, index, err := a.Mappings.PutMapping(ctx, mappings.Mapping{Name: name, JSON: body})
+	w.RaiseIndex(index)
 	return created, err
 }
 
 // validateMapping returns an error if a field of m is invalid, and normalizes its currency.
-func (s *Server) validateMapping(m *salesapi.Mapping) (err error) {
+func (a *SalesAPI) validateMapping(m *salesapi.Mapping) (err error) {
 	invalid := func(field, value, want string) error {
 		return api.NewProblem(api.KindInvalid, "%s: is %q, want %s", field, api.Clip(value), want).At(field, value)
 	}
@@ -108,7 +111,7 @@ func (s *Server) validateMapping(m *salesapi.Mapping) (err error) {
 		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(m.Columns)) {
-		if _, err := s.opts.ImportFields[m.Kind](field); err != nil {
+		if _, err := fieldNames[m.Kind](field); err != nil {
 			return api.NewProblem(api.KindInvalid, "columns: %s", err).At("columns", field)
 		}
 		if strings.TrimSpace(m.Columns[field]) == "" {
@@ -127,36 +130,36 @@ func (s *Server) validateMapping(m *salesapi.Mapping) (err error) {
 // importMapping returns the mapping for an import of the given kind. It consists of the saved
 // mapping that r names, if any, overridden by the parameters of r. If r asks to save the result,
 // importMapping also checks that it can be saved, so that the import doesn't fail after booking.
-func (s *Server) importMapping(r *request, kind string) (*salesapi.Mapping, error) {
-	given, err := r.tableMapping()
+func (a *SalesAPI) importMapping(r *Request, kind string) (*salesapi.Mapping, error) {
+	given, err := parseTableMapping(r)
 	if err != nil {
 		return nil, err
 	}
 	m := &salesapi.Mapping{Kind: kind}
-	if r.query.Has("mapping") {
-		if m, err = s.loadMapping(r.query.Get("mapping"), kind); err != nil {
+	if r.Query.Has("mapping") {
+		if m, err = a.loadMapping(r.Query.Get("mapping"), kind); err != nil {
 			return nil, err
 		}
 	}
 	// A field can have several names, such as campaign and utm_campaign.
-	fieldName := s.opts.ImportFields[kind]
+	fieldName := fieldNames[kind]
 	for key := range given.Columns {
 		if name, err := fieldName(key); err == nil {
 			maps.DeleteFunc(m.Columns, func(saved, _ string) bool { other, _ := fieldName(saved); return other == name })
 		}
 	}
 	m.Override(&given)
-	m.AddAssignments(r.query["assign"])
-	m.Zone = cmp.Or(r.query.Get("tz"), m.Zone)
-	m.Filter = cmp.Or(r.query.Get("filter"), m.Filter)
-	m.Source = cmp.Or(r.query.Get("source"), m.Source)
-	if !r.query.Has("save_mapping") {
+	m.AddAssignments(r.Query["assign"])
+	m.Zone = cmp.Or(r.Query.Get("tz"), m.Zone)
+	m.Filter = cmp.Or(r.Query.Get("filter"), m.Filter)
+	m.Source = cmp.Or(r.Query.Get("source"), m.Source)
+	if !r.Query.Has("save_mapping") {
 		return m, nil
 	}
-	name := r.query.Get("save_mapping")
+	name := r.Query.Get("save_mapping")
 	body, err := json.Marshal(m)
 	if err == nil {
-		err = s.opts.Mappings.CheckMapping(mappings.Mapping{Name: name, JSON: body})
+		err = a.Mappings.CheckMapping(mappings.Mapping{Name: name, JSON: body})
 	}
 	if bad, ok := errors.AsType[*link.FieldError](err); ok {
 		return nil, api.NewProblem(api.KindBadParameter, "save_mapping: %s", bad.Problem).At("save_mapping", name)
@@ -165,10 +168,10 @@ func (s *Server) importMapping(r *request, kind string) (*salesapi.Mapping, erro
 }
 
 // loadMapping returns the saved mapping with the given name, which must be of the given kind.
-func (s *Server) loadMapping(name, kind string) (*salesapi.Mapping, error) {
-	saved, err := s.opts.Mappings.Mapping(name)
+func (a *SalesAPI) loadMapping(name, kind string) (*salesapi.Mapping, error) {
+	saved, err := a.Mappings.Mapping(name)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		list := s.opts.Mappings.ListMappings()
+		list := a.Mappings.ListMappings()
 		names := make([]string, len(list))
 		for i := range list {
 			names[i] = list[i].Name
@@ -187,14 +190,31 @@ func (s *Server) loadMapping(name, kind string) (*salesapi.Mapping, error) {
 
 // finishImport completes an import of conversions, costs or earnings that has succeeded. It saves
 // the import's mapping if r asks for that.
-func (s *Server) finishImport(w *response, r *request, m *salesapi.Mapping, dryRun bool, out *salesapi.TableImportResult) (err error) {
-	w.raiseIndex(s.opts.Store.AppliedIndex())
+func (a *SalesAPI) finishImport(w *Response, r *Request, m *salesapi.Mapping, dryRun bool, out *salesapi.TableImportResult) (err error) {
+	w.RaiseIndex(a.Store.AppliedIndex())
 	switch {
-	case !r.query.Has("save_mapping"):
+	case !r.Query.Has("save_mapping"):
 	case dryRun:
 		out.Note(0, "a dry run doesn't save the mapping")
 	default:
-		_, err = s.saveMapping(w, r, r.query.Get("save_mapping"), m)
+		_, err = a.saveMapping(w, r, r.Query.Get("save_mapping"), m)
 	}
 	return err
+}
+
+// Mappings is the subset of [mappings.Mappings] that the server uses.
+type Mappings interface {
+	Mapping(name string) (mappings.Mapping, error)
+	ListMappings() []mappings.Mapping
+	CheckMapping(m mappings.Mapping) error
+	PutMapping(ctx context.Context, m mappings.Mapping) (created bool, index uint64, err error)
+	DeleteMapping(ctx context.Context, name string) (index uint64, err error)
+}
+
+// fieldNames has a function for each kind of mapping. It returns the name of the field that a key of the
+// mapping's columns refers to, or an error if there is no such field.
+var fieldNames = map[string]func(key string) (string, error){
+	salesapi.MappingOfConversions: conversionfiles.FieldName,
+	salesapi.MappingOfCosts:       costfiles.FieldName,
+	salesapi.MappingOfEarnings:    costfiles.EarningsFieldName,
 }

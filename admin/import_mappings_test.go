@@ -2,7 +2,6 @@ package admin_test
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -60,14 +59,6 @@ func (s *fakeStore) DeleteMapping(_ context.Context, name string) (index uint64,
 	return s.index, nil
 }
 
-// fakeFieldName knows every field except "advert", and takes "spend" for "cost".
-func fakeFieldName(key string) (string, error) {
-	if key == "advert" {
-		return "", errors.New("advert is unknown")
-	}
-	return strings.Replace(key, "spend", "cost", 1), nil
-}
-
 func TestInvalidMappingsAreRefused(t *testing.T) {
 	a := newTestServer(t)
 	for body, want := range map[string]string{
@@ -80,7 +71,7 @@ func TestInvalidMappingsAreRefused(t *testing.T) {
 		`{"kind":"costs","source":"a\nb"}`:   "control characters",
 		`{"kind":"conversions","tz":"UTC"}`:  "want costs",
 
-		`{"kind":"costs","columns":{"advert":"Ad"}}`:      "advert is unknown",
+		`{"kind":"costs","columns":{"advert":"Ad"}}`:      `\"advert\" is unknown`,
 		`{"kind":"conversions","statuses":{"ok":"good"}}`: "lead, sale, rejected or ignore",
 		`{"kind":"conversions","columns":{"payout":" "}}`: "the name of a column for payout",
 	} {

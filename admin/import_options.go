@@ -1,13 +1,11 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
 	"math"
 	"mime"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"turnout/admin/importer"
@@ -23,9 +21,9 @@ var importQuery = []string{
 	"column", "skip_column", "absent", "query", "source", "map", "scheme", "type", "key_prefix", "value", "as_of", "slug_from", "case",
 }
 
-// importOptions parses the parameters of a link import. Without a format parameter, the format is
+// parseImportOptions parses the parameters of a link import. Without a format parameter, the format is
 // taken from the Content-Type header or detected automatically.
-func (r *request) importOptions(now time.Time) (o importer.Options, err error) {
+func parseImportOptions(r *Request, now time.Time) (o importer.Options, err error) {
 	defaultFormat := "auto"
 	switch t, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); t {
 	case "application/x-ndjson":
@@ -33,30 +31,30 @@ func (r *request) importOptions(now time.Time) (o importer.Options, err error) {
 	case "text/csv":
 		defaultFormat = "csv"
 	}
-	if o.Format, err = r.format(defaultFormat); err != nil {
+	if o.Format, err = formatParam(r, defaultFormat); err != nil {
 		return o, err
 	}
-	if err := r.importMode(&o); err != nil {
+	if err := parseImportMode(r, &o); err != nil {
 		return o, err
 	}
-	if o.File, err = r.fileOptions(); err != nil {
+	if o.File, err = parseFileOptions(r); err != nil {
 		return o, err
 	}
-	if o.File.AsOf, err = r.time("as_of"); err != nil {
+	if o.File.AsOf, err = timeParam(r, "as_of"); err != nil {
 		return o, err
 	}
 	if o.File.AsOf.IsZero() && (o.Format == linkfile.WorkersKV || o.Format == linkfile.Auto) {
 		o.File.AsOf = now
 	}
-	o.File.Map, o.File.Scheme = r.query.Get("map"), r.query.Get("scheme")
-	o.File.Absent = r.query.Get("absent")
+	o.File.Map, o.File.Scheme = r.Query.Get("map"), r.Query.Get("scheme")
+	o.File.Absent = r.Query.Get("absent")
 	if _, params, err := mime.ParseMediaType(r.Header.Get("Content-Disposition")); err == nil {
 		o.File.FileName = params["filename"]
 	}
-	if o.File.Columns, err = r.columns(); err != nil {
+	if o.File.Columns, err = r.Columns(); err != nil {
 		return o, err
 	}
-	o.File.SkipColumns = r.query["skip_column"]
+	o.File.SkipColumns = r.Query["skip_column"]
 	o.File.Strict = o.Strict
 	if o.Replace {
 		if o.File.Absent == "keep" {
@@ -64,27 +62,14 @@ func (r *request) importOptions(now time.Time) (o importer.Options, err error) {
 		}
 		o.Scope, o.File.Replaces = raftstore.Scope{Domain: o.File.Domain, Prefix: o.File.Prefix}, true
 	}
-	return o, r.checkOptions(o.Format, o.File)
-}
-
-// columns parses the column parameters into a map from field names to the file's column names.
-func (r *request) columns() (map[string]string, error) {
-	names := map[string]string{}
-	for _, v := range r.query["column"] {
-		field, name, ok := strings.Cut(v, "=")
-		if !ok || strings.TrimSpace(name) == "" {
-			return nil, api.NewProblem(api.KindBadParameter, "column: want a field and the name of its column, such as slug=Keyword").At("column", v)
-		}
-		names[field] = name
-	}
-	return names, nil
+	return o, checkOptions(r, o.Format, o.File)
 }
 
 // checkOptions validates o for format f before any file is read or written. A parameter that the
 // format does not support is an error even if it specifies the default value.
-func (r *request) checkOptions(f linkfile.Format, o linkfile.Options) error {
-	explicit := linkfile.Options{Fold: r.query.Has("case"), LastSegment: r.query.Has("slug_from")}
-	if r.query.Has("query") {
+func checkOptions(r *Request, f linkfile.Format, o linkfile.Options) error {
+	explicit := linkfile.Options{Fold: r.Query.Has("case"), LastSegment: r.Query.Has("slug_from")}
+	if r.Query.Has("query") {
 		explicit.Query = link.QueryAppend
 	}
 	_, err := linkfile.Open(f, http.NoBody, explicit)
@@ -93,7 +78,7 @@ func (r *request) checkOptions(f linkfile.Format, o linkfile.Options) error {
 	}
 	var optErr *linkfile.OptionError
 	if errors.As(err, &optErr) {
-		return badOption(optErr, r.query.Get(optErr.Option))
+		return badOption(optErr, r.Query.Get(optErr.Option))
 	}
 	return err
 }
@@ -102,15 +87,15 @@ func badOption(err *linkfile.OptionError, value string) *api.Problem {
 	return api.NewProblem(api.KindBadParameter, "%s", err).At(err.Option, value)
 }
 
-// importMode parses the parameters that control how the file is applied.
-func (r *request) importMode(o *importer.Options) (err error) {
-	if o.Replace, err = r.choice("mode", "merge", "replace"); err != nil {
+// parseImportMode parses the parameters that control how the file is applied.
+func parseImportMode(r *Request, o *importer.Options) (err error) {
+	if o.Replace, err = choiceParam(r, "mode", "merge", "replace"); err != nil {
 		return err
 	}
 	for name, to := range map[string]*bool{
 		"dry_run": &o.DryRun, "strict": &o.Strict, "allow_empty": &o.AllowEmpty, "overwrite_newer": &o.OverwriteNewer,
 	} {
-		if *to, err = r.bool(name); err != nil {
+		if *to, err = r.Bool(name); err != nil {
 			return err
 		}
 	}
@@ -119,57 +104,47 @@ func (r *request) importMode(o *importer.Options) (err error) {
 		return nil
 	}
 	for _, name := range []string{"allow_empty", "overwrite_newer"} {
-		if r.query.Has(name) {
-			return api.NewProblem(api.KindBadParameter, "%s: only for mode=replace; leave it out", name).At(name, r.query.Get(name))
+		if r.Query.Has(name) {
+			return api.NewProblem(api.KindBadParameter, "%s: only for mode=replace; leave it out", name).At(name, r.Query.Get(name))
 		}
 	}
 	return nil
 }
 
-// fileOptions parses the parameters that imports and exports share.
-func (r *request) fileOptions() (o linkfile.Options, err error) {
-	if o.Domain, err = r.domain(); err != nil {
+// parseFileOptions parses the parameters that imports and exports share.
+func parseFileOptions(r *Request) (o linkfile.Options, err error) {
+	if o.Domain, err = r.Domain(); err != nil {
 		return o, err
 	}
-	if o.Prefix, err = r.slugPrefix(); err != nil {
+	if o.Prefix, err = PrefixParam(r); err != nil {
 		return o, err
 	}
 	if len(o.Prefix) > link.MaxSlug {
 		return o, api.NewProblem(api.KindBadParameter, "prefix: want at most %d bytes", link.MaxSlug).At("prefix", o.Prefix)
 	}
-	status, err := r.number("status", 301, 308, 0)
+	status, err := r.Number("status", 301, 308, 0)
 	if status >= 304 && status <= 306 || err != nil {
-		return o, api.NewProblem(api.KindBadParameter, "status: want 301, 302, 303, 307 or 308").At("status", r.query.Get("status"))
+		return o, api.NewProblem(api.KindBadParameter, "status: want 301, 302, 303, 307 or 308").At("status", r.Query.Get("status"))
 	}
 	o.Status = int(status)
-	if o.Fold, err = r.choice("case", "exact", "fold"); err != nil {
+	if o.Fold, err = choiceParam(r, "case", "exact", "fold"); err != nil {
 		return o, err
 	}
-	if o.LastSegment, err = r.choice("slug_from", "path", "last_segment"); err != nil {
+	if o.LastSegment, err = choiceParam(r, "slug_from", "path", "last_segment"); err != nil {
 		return o, err
 	}
-	if v := r.query.Get("query"); v != "" && o.Query.UnmarshalText([]byte(v)) != nil {
+	if v := r.Query.Get("query"); v != "" && o.Query.UnmarshalText([]byte(v)) != nil {
 		return o, api.NewProblem(api.KindBadParameter, "query: want drop, append or override").At("query", v)
 	}
-	o.Source, o.Type = r.query.Get("source"), r.query.Get("type")
-	o.KeyPrefix, o.Value = r.query.Get("key_prefix"), r.query.Get("value")
+	o.Source, o.Type = r.Query.Get("source"), r.Query.Get("type")
+	o.KeyPrefix, o.Value = r.Query.Get("key_prefix"), r.Query.Get("value")
 	return o, err
 }
 
-// slugPrefix returns the prefix parameter. It rejects a leading slash, except in the slugs "/" and
-// "/*", because such a prefix would silently match nothing.
-func (r *request) slugPrefix() (string, error) {
-	v := r.query.Get("prefix")
-	if !strings.HasPrefix(v, "/") || v == link.RootSlug || v == "/*" {
-		return v, nil
-	}
-	return "", api.NewProblem(api.KindBadParameter, "prefix: %q starts with a slash, but slugs don't; write %s", api.Clip(v), cmp.Or(api.Clip(strings.TrimLeft(v, "/")), "/")).At("prefix", v)
-}
-
-// format returns the file format named by the format parameter. If the parameter is absent, it uses
+// formatParam returns the file format named by the format parameter. If the parameter is absent, it uses
 // the name fallback.
-func (r *request) format(fallback string) (linkfile.Format, error) {
-	name := r.query.Get("format")
+func formatParam(r *Request, fallback string) (linkfile.Format, error) {
+	name := r.Query.Get("format")
 	if name == "" {
 		name = fallback
 	}
@@ -180,10 +155,10 @@ func (r *request) format(fallback string) (linkfile.Format, error) {
 	return f, nil
 }
 
-// choice parses a parameter that must equal first or second, and reports whether it equals second.
+// choiceParam parses a parameter that must equal first or second, and reports whether it equals second.
 // It returns false if the parameter is absent.
-func (r *request) choice(name, first, second string) (bool, error) {
-	switch v := r.query.Get(name); v {
+func choiceParam(r *Request, name, first, second string) (bool, error) {
+	switch v := r.Query.Get(name); v {
 	case second:
 		return true, nil
 	case first, "":
@@ -193,10 +168,10 @@ func (r *request) choice(name, first, second string) (bool, error) {
 	}
 }
 
-// time parses a parameter as an RFC 3339 time or as Unix seconds. It returns the zero time if the
+// timeParam parses a parameter as an RFC 3339 time or as Unix seconds. It returns the zero time if the
 // parameter is absent.
-func (r *request) time(name string) (time.Time, error) {
-	v := r.query.Get(name)
+func timeParam(r *Request, name string) (time.Time, error) {
+	v := r.Query.Get(name)
 	if v == "" {
 		return time.Time{}, nil
 	}

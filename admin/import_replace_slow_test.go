@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
+	"turnout/admin/importer"
 )
 
 func TestHostileBodiesChangeNothing(t *testing.T) {
@@ -37,7 +37,7 @@ func TestReplaceNamesLines(t *testing.T) {
 	}
 	a.store.rejectSlug = "full"
 	var more strings.Builder // more than one batch
-	for i := range admin.BatchLinks {
+	for i := range importer.MaxBatchLinks {
 		more.WriteString(line(fmt.Sprint(i)))
 	}
 	_, r = a.replace("", lines("full")+more.String()+lines("x", "full")).want(t, 422, "rejected-lines").counts(t)

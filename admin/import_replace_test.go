@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
+	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )
@@ -120,10 +120,10 @@ func TestReplaceDryRunNamesLinks(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	var many strings.Builder
-	for i := range admin.MaxListed + 1 {
+	for i := range api.MaxListed + 1 {
 		many.WriteString(line(fmt.Sprint(i)))
 	}
-	if _, r = a.replace("&dry_run=true", many.String()).want(t, 200, "").counts(t); len(r.Differences.Created) != admin.MaxListed || r.Created != admin.MaxListed+1 {
+	if _, r = a.replace("&dry_run=true", many.String()).want(t, 200, "").counts(t); len(r.Differences.Created) != api.MaxListed || r.Created != api.MaxListed+1 {
 		t.Errorf("got %d of %d links", len(r.Differences.Created), r.Created)
 	}
 	if _, r = a.replace("", lines("a")).want(t, 200, "").counts(t); r.Differences != nil {

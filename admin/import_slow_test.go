@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/importer"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )
@@ -19,11 +19,11 @@ import (
 // A truncated body is an error. Batches that were complete by then are applied and counted.
 func TestImportThatIsCutOff(t *testing.T) {
 	t.Parallel()
-	for query, want := range map[string]int{"strict=false": admin.BatchLinks, "strict=true": 0, "mode=replace": 0} {
+	for query, want := range map[string]int{"strict=false": importer.MaxBatchLinks, "strict=true": 0, "mode=replace": 0} {
 		t.Run(query, func(t *testing.T) {
 			a := newTestServer(t)
 			var body strings.Builder
-			for i := range admin.BatchLinks + 1 {
+			for i := range importer.MaxBatchLinks + 1 {
 				fmt.Fprintf(&body, `{"slug":"s%d","target":"https://e.com/"}`+"\n", i)
 			}
 			conn := a.dial()
@@ -45,7 +45,7 @@ func TestImportThatIsCutOff(t *testing.T) {
 func TestOneImportAtATime(t *testing.T) {
 	t.Parallel()
 	var looks atomic.Int64 // at the clock: a call's first, and one before an import takes its place
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.Now = func() time.Time { looks.Add(1); return testTime }
 	})
 	r, w := io.Pipe()
@@ -67,17 +67,17 @@ func TestOneImportAtATime(t *testing.T) {
 		done <- res.StatusCode
 	}()
 	// A batch is stored when it is full, so the first import has begun by then.
-	for i := range admin.BatchLinks {
+	for i := range importer.MaxBatchLinks {
 		if _, err := fmt.Fprintf(w, `{"slug":"s%d","target":"https://e.com/"}`+"\n", i); err != nil {
 			t.Fatal(err)
 		}
 	}
-	testwait.True(t, "the first import has written a batch", func() bool { return a.store.AppliedIndex() >= 100+admin.BatchLinks })
+	testwait.True(t, "the first import has written a batch", func() bool { return a.store.AppliedIndex() >= 100+importer.MaxBatchLinks })
 	busy := a.do(call{method: "POST", path: "/v1/import", body: fileLine, header: ndjson}).want(t, 409, "busy")
 	if busy.header.Get("Retry-After") == "" {
 		t.Error("there is no Retry-After")
 	}
-	admin.SetImportWait(a.server, time.Minute) // On a busy machine, the first import takes seconds to end.
+	a.server.ImportWait.Store(int64(time.Minute)) // On a busy machine, the first import takes seconds to end.
 	before, next := looks.Load(), make(chan int, 1)
 	go func() {
 		got, err := a.send("/v1/import?format=ndjson", strings.NewReader(fileLine))
@@ -123,7 +123,7 @@ func TestWhatIsExportedIsImported(t *testing.T) {
 // A replacement of unknown size fails when memory runs out, and changes nothing.
 func TestReplacementOfUnknownSize(t *testing.T) {
 	asked := 0
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.SpareMemory = func() int64 { asked++; return max(0, 1<<20*int64(4-asked)) }
 	})
 	a.post("/v1/import?format=ndjson", `{"slug":"old","target":"https://e.com/"}`+"\n").want(t, 200, "")
@@ -142,7 +142,7 @@ func TestReplacementOfUnknownSize(t *testing.T) {
 
 // A replacement that exceeds the available memory is refused up front, with the amount it needs.
 func TestReplacementBeyondMemory(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) { o.SpareMemory = func() int64 { return 1 << 20 } })
+	a := newTestServer(t, func(o *options) { o.SpareMemory = func() int64 { return 1 << 20 } })
 	lines := strings.Repeat(`{"slug":"a","target":"https://e.com/"}`+"\n", 1<<16)
 	const query = "/v1/import?format=ndjson&mode=replace&domain=*"
 	if got := a.post(query, lines).want(t, 507, "no-space"); !strings.Contains(got.body, "needs about 3 MiB of memory") || !strings.Contains(got.body, "leaves 1 MiB") {
@@ -156,7 +156,7 @@ func TestReplacementBeyondMemory(t *testing.T) {
 func TestTruncatedImportAfterUnknownOutcome(t *testing.T) {
 	a := newTestServer(t)
 	a.store.writeErr = raftstore.ErrOutcomeUnknown
-	body := strings.Repeat(fileLine+"\n", admin.BatchLinks+1)
+	body := strings.Repeat(fileLine+"\n", importer.MaxBatchLinks+1)
 	conn := a.dial()
 	fmt.Fprintf(conn, "POST /v1/import?format=ndjson HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s", rootToken, len(body)+1, body)
 	if err := conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {

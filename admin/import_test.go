@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore"
 )
@@ -85,7 +84,7 @@ func TestImport(t *testing.T) {
 func TestImportWithLittleMemory(t *testing.T) {
 	lines := strings.Repeat(`{"slug":"a","target":"https://e.com/"}`+"\n", 5000)
 	for spare, want := range map[int64]int{1 << 30: 1, 1 << 20: 2} {
-		a := newTestServer(t, func(o *admin.Options) { o.SpareMemory = func() int64 { return spare } })
+		a := newTestServer(t, func(o *options) { o.SpareMemory = func() int64 { return spare } })
 		a.post("/v1/import?format=ndjson", lines).want(t, 200, "")
 		if a.store.batches != want {
 			t.Errorf("with %d bytes to spare the links were written in %d parts, want %d", spare, a.store.batches, want)
@@ -128,9 +127,9 @@ func TestImportNamesTheFormat(t *testing.T) {
 // All rejected lines are counted, but only the first 1,000 are listed.
 func TestImportListsFirstErrors(t *testing.T) {
 	a := newTestServer(t)
-	got := a.do(call{method: "POST", path: "/v1/import", body: strings.Repeat("{}\n", admin.MaxListed+5), header: ndjson}).want(t, 200, "")
+	got := a.do(call{method: "POST", path: "/v1/import", body: strings.Repeat("{}\n", api.MaxListed+5), header: ndjson}).want(t, 200, "")
 	n, r := got.counts(t)
-	if n[3] != admin.MaxListed+5 || len(r.Errors) != admin.MaxListed || r.Errors[999].Line != 1000 {
+	if n[3] != api.MaxListed+5 || len(r.Errors) != api.MaxListed || r.Errors[999].Line != 1000 {
 		t.Errorf("got %v and %d errors", n, len(r.Errors))
 	}
 }

@@ -12,77 +12,51 @@ import (
 	"turnout/raftstore/link"
 )
 
-// resolveKey returns the key of the link named in the URL. It trims white space from the slug
-// unless a link with the untrimmed slug exists. Earlier versions allowed such slugs.
-func (s *Server) resolveKey(r *request) (link.Key, error) {
-	literal, err := r.key()
-	clean := link.CleanSlug(r.param, literal.Match)
-	if clean == r.param {
-		return literal, err
-	}
-	if err == nil {
-		if _, err := s.opts.Store.Get(literal); !errors.Is(err, raftstore.ErrNotFound) {
-			return literal, err
-		}
-	}
-	r.param = clean
-	return r.key()
-}
-
-func (s *Server) getLink(w *response, r *request) error {
-	key, err := s.resolveKey(r)
+func (a *LinksAPI) getLink(w *Response, r *Request) error {
+	key, err := a.Router.ResolveKey(r)
 	if err != nil {
 		return err
 	}
-	at, err := s.parseAt(r)
+	at, err := a.parseAt(r)
 	if err != nil {
 		return err
 	}
 	if !at.IsZero() {
-		l, err := r.visibleLink(s.opts.Store.GetAt(key, at))
+		l, err := r.VisibleLink(a.Store.GetAt(key, at))
 		if err != nil {
-			return linkNotFound(err, key)
+			return LinkNotFound(err, key)
 		}
-		return w.json(http.StatusOK, l)
+		return w.JSON(http.StatusOK, l)
 	}
-	l, err := r.visibleLink(s.opts.Store.Get(key))
+	l, err := r.VisibleLink(a.Store.Get(key))
 	// A client that sees the link, or its absence, expects visitors of this node to see the same.
-	if err := s.opts.Store.WaitForTable(r.Context()); err != nil {
+	if err := a.Store.WaitForTable(r.Context()); err != nil {
 		return err
 	}
 	if err != nil {
-		return linkNotFound(err, key)
+		return LinkNotFound(err, key)
 	}
-	w.setRevision(l.Revision)
-	same, err := notModified(r, l.Revision)
+	w.SetRevision(l.Revision)
+	same, err := NotModified(r, l.Revision)
 	if err != nil {
 		return err
 	}
 	// A link with a click limit is always sent, because its remaining clicks change without a new
 	// revision.
 	if same && l.MaxClicks == nil {
-		return w.empty(http.StatusNotModified)
+		return w.Empty(http.StatusNotModified)
 	}
-	body, err := s.withLimit(l)
+	body, err := a.withLimit(l)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, withNotices(s.withBroken(body, l), s.missingFieldNotices(l)))
-}
-
-// linkNotFound converts [raftstore.ErrNotFound] to a problem that names the link. It returns other
-// errors unchanged.
-func linkNotFound(err error, k link.Key) error {
-	if errors.Is(err, raftstore.ErrNotFound) {
-		return api.NewProblem(api.KindNotFound, "there is no %s link %q on the domain %q", k.Match, api.Clip(k.Slug), k.Domain).At("slug", k.Slug)
-	}
-	return err
+	return w.JSON(http.StatusOK, withNotices(a.withBroken(body, l), a.missingFieldNotices(l)))
 }
 
 // revisionOf returns a function that looks up the current revision of a link.
-func (s *Server) revisionOf(k link.Key) func() (uint64, error) {
+func (a *LinksAPI) revisionOf(k link.Key) func() (uint64, error) {
 	return func() (uint64, error) {
-		l, err := s.opts.Store.Get(k)
+		l, err := a.Store.Get(k)
 		if err != nil {
 			return 0, err
 		}
@@ -90,12 +64,12 @@ func (s *Server) revisionOf(k link.Key) func() (uint64, error) {
 	}
 }
 
-func (s *Server) putLink(w *response, r *request) error {
-	key, err := s.resolveKey(r)
+func (a *LinksAPI) putLink(w *Response, r *Request) error {
+	key, err := a.Router.ResolveKey(r)
 	if err != nil {
 		return err
 	}
-	body, err := r.object(w)
+	body, err := r.Object(w)
 	if err != nil {
 		return err
 	}
@@ -103,40 +77,40 @@ func (s *Server) putLink(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	p, err := r.precondition(s.revisionOf(key))
+	p, err := r.Precondition(a.revisionOf(key))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	old, _ := s.opts.Store.Get(key) // A link that is missing or unreadable can still be written.
-	res, err := s.opts.Store.Put(ctx, l, p)
+	old, _ := a.Store.Get(key) // A link that is missing or unreadable can still be written.
+	res, err := a.Store.Put(ctx, l, p)
 	if err != nil {
-		return body.annotate(err)
+		return body.Annotate(err)
 	}
-	return s.respondWithLink(w, r, res, append(notices, s.givenNotices(old, res.Link)...))
+	return a.respondWithLink(w, r, res, append(notices, a.givenNotices(old, res.Link)...))
 }
 
 // respondWithLink responds with the link that was written. If the link has a click limit,
 // respondWithLink first waits until this node has reserved a share of the clicks, so that the link
 // works here immediately.
-func (s *Server) respondWithLink(w *response, r *request, res raftstore.PutResult, notices []string) error {
+func (a *LinksAPI) respondWithLink(w *Response, r *Request, res raftstore.PutResult, notices []string) error {
 	if res.Link.MaxClicks != nil {
-		s.awaitLeases(r)
+		a.Router.AwaitLeases(r)
 	}
-	return w.link(res, append(notices, s.missingFieldNotices(res.Link)...))
+	return writeLink(w, res, append(notices, a.missingFieldNotices(res.Link)...))
 }
 
-// link responds with the link that was written, its ETag and any notices.
-func (w *response) link(res raftstore.PutResult, notices []string) error {
-	w.raiseIndex(res.Index)
-	w.setRevision(res.Link.Revision)
+// writeLink responds with the link that was written, its ETag and any notices.
+func writeLink(w *Response, res raftstore.PutResult, notices []string) error {
+	w.RaiseIndex(res.Index)
+	w.SetRevision(res.Link.Revision)
 	body := withNotices(res.Link, notices)
 	if !res.Created {
-		return w.json(http.StatusOK, body)
+		return w.JSON(http.StatusOK, body)
 	}
 	w.Header().Set("Location", linkPath(res.Link.Key()))
-	return w.json(http.StatusCreated, body)
+	return w.JSON(http.StatusCreated, body)
 }
 
 // linkPath returns the path and query of a link's URL in this API.
@@ -158,21 +132,21 @@ func linkPath(k link.Key) string {
 // readLink decodes and canonicalizes a link, leaving validation to the store. If want is not nil,
 // the link must have that key, and any key fields missing from the body are taken from want. The
 // notices describe automatic corrections and likely mistakes.
-func readLink(body object, want *link.Key) (l *link.Link, notices []string, err error) {
+func readLink(body Object, want *link.Key) (l *link.Link, notices []string, err error) {
 	if want != nil {
-		body.setDefault("domain", want.Domain)
-		body.setDefault("match", want.Match.String())
-		body.setDefault("slug", want.Slug)
+		body.SetDefault("domain", want.Domain)
+		body.SetDefault("match", want.Match.String())
+		body.SetDefault("slug", want.Slug)
 	}
-	if l, err = link.DecodeJSON(body.bytes()); err != nil {
-		return nil, nil, body.annotate(err)
+	if l, err = link.DecodeJSON(body.Bytes()); err != nil {
+		return nil, nil, body.Annotate(err)
 	}
 	if want == nil || l.Slug != want.Slug {
 		l.Slug = link.CleanSlug(l.Slug, l.Match)
 	}
 	given := *l
 	if err := l.Canonicalize(); err != nil {
-		return nil, nil, body.annotate(err)
+		return nil, nil, body.Annotate(err)
 	}
 	if want != nil && l.Key() != *want {
 		return nil, nil, keyMismatch(l.Key(), *want)
@@ -209,26 +183,26 @@ func keyMismatch(body, address link.Key) error {
 // Random slugs have 8 characters, so even a second collision is very unlikely.
 const maxRandomSlugAttempts = 10
 
-func (s *Server) createLink(w *response, r *request) error {
+func (a *LinksAPI) createLink(w *Response, r *Request) error {
 	idempotencyKey := r.Header.Get("Idempotency-Key")
 	if len(idempotencyKey) > 255 {
 		return api.NewProblem(api.KindBadParameter, "Idempotency-Key: want at most 255 bytes").At("Idempotency-Key", idempotencyKey)
 	}
-	raw, err := r.body(w)
+	raw, err := r.ReadBody(w)
 	if err != nil {
 		return err
 	}
-	body, err := parseObject(raw)
+	body, err := ParseObject(raw)
 	if err != nil {
 		return err
 	}
-	random := !body.has("slug")
+	random := !body.Has("slug")
 	if random {
 		if err := checkRandomSlugAllowed(body); err != nil {
 			return err
 		}
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
 	for try := 1; ; try++ {
 		if random {
@@ -238,7 +212,7 @@ func (s *Server) createLink(w *response, r *request) error {
 		if err != nil {
 			return err
 		}
-		res, err := s.opts.Store.Create(ctx, l, idempotencyKey, sha256.Sum256(raw))
+		res, err := a.Store.Create(ctx, l, idempotencyKey, sha256.Sum256(raw))
 		if errors.Is(err, raftstore.ErrExists) {
 			if random && try < maxRandomSlugAttempts {
 				continue
@@ -246,36 +220,36 @@ func (s *Server) createLink(w *response, r *request) error {
 			return api.NewProblem(api.KindExists, "the %s link %q is on the domain %q already; PUT replaces it", l.Match, l.Slug, l.Domain).At("slug", l.Slug)
 		}
 		if err != nil {
-			return body.annotate(err)
+			return body.Annotate(err)
 		}
-		return s.respondWithLink(w, r, res, notices)
+		return a.respondWithLink(w, r, res, notices)
 	}
 }
 
 // checkRandomSlugAllowed returns a problem if the body's match type requires an explicit slug. An
 // invalid match type is reported later, when the link is decoded.
-func checkRandomSlugAllowed(body object) error {
+func checkRandomSlugAllowed(body Object) error {
 	var m link.Match
-	if body.has("match") && json.Unmarshal(body["match"], &m) == nil && m != link.Exact {
+	if body.Has("match") && json.Unmarshal(body["match"], &m) == nil && m != link.Exact {
 		return api.NewProblem(api.KindInvalid, "slug: a %s link needs one, only exact links get a random slug", m).At("slug", "")
 	}
 	return nil
 }
 
-func (s *Server) deleteLink(w *response, r *request) error {
-	key, err := s.resolveKey(r)
+func (a *LinksAPI) deleteLink(w *Response, r *Request) error {
+	key, err := a.Router.ResolveKey(r)
 	if err != nil {
 		return err
 	}
-	p, err := r.precondition(s.revisionOf(key))
+	p, err := r.Precondition(a.revisionOf(key))
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Store.Delete(ctx, key, p)
+	index, err := a.Store.Delete(ctx, key, p)
 	if err != nil {
-		return linkNotFound(err, key)
+		return LinkNotFound(err, key)
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"turnout/admin/bulk"
 	"turnout/admin/linklist"
@@ -18,23 +19,23 @@ import (
 // linkListParams are the query parameters of GET /v1/links.
 var linkListParams = []string{"at", "prefix", "slug", "tag", "text", "broken", "domain", "sort", "count", "limit", "cursor"}
 
-func (s *Server) listLinks(w *response, r *request) error {
-	q, err := s.parseListQuery(r)
+func (a *LinksAPI) listLinks(w *Response, r *Request) error {
+	q, err := a.parseListQuery(r)
 	if err != nil {
 		return err
 	}
-	count, err := r.bool("count")
+	count, err := r.Bool("count")
 	if err != nil {
 		return err
 	}
 	var page linklist.Page
-	if count || r.query.Get("sort") != "" || len(q.Slugs) > 0 {
-		page, err = linklist.List(r.Context(), s.opts.Store, q)
+	if count || r.Query.Get("sort") != "" || len(q.Slugs) > 0 {
+		page, err = linklist.List(r.Context(), a.Store, q)
 	} else {
-		page.ListPage, err = s.opts.Store.List(q.ListQuery)
+		page.ListPage, err = a.Store.List(q.ListQuery)
 	}
 	if err == nil {
-		err = s.opts.Store.WaitForTable(r.Context())
+		err = a.Store.WaitForTable(r.Context())
 	}
 	if err != nil {
 		return err
@@ -43,7 +44,7 @@ func (s *Server) listLinks(w *response, r *request) error {
 	for i, l := range page.Links {
 		out.Links[i] = l
 		if q.At.IsZero() {
-			out.Links[i] = s.withBroken(l, l)
+			out.Links[i] = a.withBroken(l, l)
 		}
 	}
 	if page.NextCursor != "" {
@@ -52,64 +53,52 @@ func (s *Server) listLinks(w *response, r *request) error {
 	if count {
 		out.Total = &page.Total
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
-func (s *Server) parseListQuery(r *request) (q linklist.Query, err error) {
-	q.Tag = r.query.Get("tag")
-	q.Text = r.query.Get("text")
-	q.Cursor = r.query.Get("cursor")
-	q.Bound = r.caller.binding
-	if q.Domain, err = r.domain(); err != nil {
+func (a *LinksAPI) parseListQuery(r *Request) (q linklist.Query, err error) {
+	q.Tag = r.Query.Get("tag")
+	q.Text = r.Query.Get("text")
+	q.Cursor = r.Query.Get("cursor")
+	q.Bound = r.Caller.Binding
+	if q.Domain, err = r.Domain(); err != nil {
 		return q, err
 	}
-	limit, err := r.number("limit", 1, 1000, 100)
+	limit, err := r.Number("limit", 1, 1000, 100)
 	if err != nil {
 		return q, err
 	}
 	q.Limit = int(limit)
-	if q.Prefix, err = r.slugPrefix(); err != nil {
+	if q.Prefix, err = PrefixParam(r); err != nil {
 		return q, err
 	}
-	if q.Slugs, err = r.slugs(); err != nil {
+	if q.Slugs, err = SlugParams(r); err != nil {
 		return q, err
 	}
 	if q.Prefix != "" && len(q.Slugs) > 0 {
 		return q, api.NewProblem(api.KindBadParameter, "prefix: can't be combined with slug").At("prefix", q.Prefix)
 	}
-	if q.At, err = s.parseAt(r); err != nil {
+	if q.At, err = a.parseAt(r); err != nil {
 		return q, err
 	}
-	q.Order = cmp.Or(linklist.Order(r.query.Get("sort")), linklist.ByName)
+	q.Order = cmp.Or(linklist.Order(r.Query.Get("sort")), linklist.ByName)
 	if !slices.Contains(linklist.Orders, string(q.Order)) {
 		return q, api.NewProblem(api.KindBadParameter, "sort: want %s", api.OneOf(linklist.Orders)).At("sort", string(q.Order))
 	}
-	q.Broken, err = r.bool("broken")
+	q.Broken, err = r.Bool("broken")
 	return q, err
 }
 
-// maxSlugParams limits how often the parameter slug can be repeated.
-const maxSlugParams = 200
-
-// slugs returns the values of the repeatable parameter slug that are not empty.
-func (r *request) slugs() ([]string, error) {
-	slugs := slices.DeleteFunc(slices.Clone(r.query["slug"]), func(slug string) bool { return slug == "" })
-	if len(slugs) > maxSlugParams {
-		return nil, api.NewProblem(api.KindBadParameter, "slug: is given %d times; want at most %d", len(slugs), maxSlugParams).At("slug", slugs[maxSlugParams])
-	}
-	return slugs, nil
-}
-
-func (s *Server) listTags(w *response, r *request) error {
-	limit, err := r.number("limit", 1, 1000, 100)
+func (a *LinksAPI) listTags(w *Response, r *Request) error {
+	limit, err := r.Number("limit", 1, 1000, 100)
 	if err != nil {
 		return err
 	}
-	list, err := linklist.Tags(r.Context(), s.opts.Store, r.caller.binding, r.query.Get("text"), int(limit))
+	list, err := linklist.Tags(r.Context(), a.Store, r.Caller.Binding, r.Query.Get("text"), int(limit))
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, list)
+	return w.JSON(http.StatusOK, list)
 }
 
 // bulkBodyLimit is the maximum size in bytes of a bulk edit. It allows for [api.MaxSelectedLinks] long
@@ -123,19 +112,19 @@ const (
 )
 
 // editLinks applies a bulk edit.
-func (s *Server) editLinks(w *response, r *request) error {
-	dryRun, err := r.bool("dry_run")
+func (a *LinksAPI) editLinks(w *Response, r *Request) error {
+	dryRun, err := r.Bool("dry_run")
 	if err != nil {
 		return err
 	}
-	text, err := r.body(w)
+	text, err := r.ReadBody(w)
 	if err != nil {
 		return err
 	}
 	if elements, members := strictjson.Count(text); elements > maxBulkElements || members > maxBulkMembers {
 		return api.NewProblem(api.KindInvalid, "links: the body has %d values; want at most %d links, or a search", elements+members, api.MaxSelectedLinks).At("links", "")
 	}
-	body, err := parseObject(text)
+	body, err := ParseObject(text)
 	if err != nil {
 		return err
 	}
@@ -143,31 +132,31 @@ func (s *Server) editLinks(w *response, r *request) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	author := s.author(r)
+	author := a.Router.Author(r)
 	author.How = history.Bulk
 	var res *api.BulkResult
 	background.Run(func() {
-		res, err = bulk.Run(raftstore.WithAuthor(ctx, author), s.opts.Store, s.opts.Partners.Partners(), edit, dryRun)
+		res, err = bulk.Run(raftstore.WithAuthor(ctx, author), a.Store, a.Partners.Partners(), edit, dryRun)
 	})
 	if err != nil {
 		return err
 	}
-	w.raiseIndex(res.Index)
-	return w.json(http.StatusOK, res)
+	w.RaiseIndex(res.Index)
+	return w.JSON(http.StatusOK, res)
 }
 
 // decodeBulkEdit decodes a bulk edit. It also rejects unknown fields in nested objects, because a
 // misspelled filter would select too many links.
-func decodeBulkEdit(body object) (*api.BulkEdit, error) {
+func decodeBulkEdit(body Object) (*api.BulkEdit, error) {
 	var in struct {
 		api.BulkEdit
-		Links   []object `json:"links"`
-		Search  object   `json:"search"`
-		Replace object   `json:"replace"`
+		Links   []Object `json:"links"`
+		Search  Object   `json:"search"`
+		Replace Object   `json:"replace"`
 	}
-	if err := body.decode(&in); err != nil {
+	if err := body.Decode(&in); err != nil {
 		return nil, err
 	}
 	e := &in.BulkEdit
@@ -175,19 +164,22 @@ func decodeBulkEdit(body object) (*api.BulkEdit, error) {
 		e.Links = make([]api.SelectedLink, len(in.Links))
 	}
 	for i, l := range in.Links {
-		if err := l.decodeMember(fmt.Sprintf("links[%d]", i), &e.Links[i]); err != nil {
+		if err := l.DecodeMember(fmt.Sprintf("links[%d]", i), &e.Links[i]); err != nil {
 			return nil, err
 		}
 	}
 	if in.Search != nil {
 		e.Search = new(api.LinkSearch)
-		if err := in.Search.decodeMember("search", e.Search); err != nil {
+		if err := in.Search.DecodeMember("search", e.Search); err != nil {
 			return nil, err
 		}
 	}
 	if in.Replace != nil {
 		e.Replace = new(api.TextReplacement)
-		return e, in.Replace.decodeMember("replace", e.Replace)
+		return e, in.Replace.DecodeMember("replace", e.Replace)
 	}
 	return e, nil
 }
+
+// bulkTimeout limits a bulk edit, which may change millions of links.
+const bulkTimeout = 15 * time.Minute

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
@@ -17,7 +16,7 @@ func TestBulkEditKeepsConcurrentWrites(t *testing.T) {
 	for name, tt := range map[string]struct{ links, skipped int }{"in one entry": {3, 0}, "with a replacement": {100, 1}} {
 		t.Run(name, func(t *testing.T) {
 			store := &racingStore{race: make(chan func(), 1)}
-			a := newStoreAPI(t, func(o *admin.Options) { store.Store, o.Store = o.Store, store })
+			a := newStoreAPI(t, func(o *options) { store.wholeStore, o.Store = o.Store, store })
 			a.put("/v1/settings", `{"history_days":30}`).want(t, 200, "")
 			file := `{"slug":"other","target":"https://e.com/"}` + "\n"
 			for i := range tt.links {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
@@ -185,7 +184,7 @@ func TestInvalidBulkEditChangesNothing(t *testing.T) {
 
 // A racingStore calls race once, after a bulk edit has read the links and before it writes them.
 type racingStore struct {
-	admin.Store
+	wholeStore
 	race chan func()
 }
 
@@ -199,11 +198,11 @@ func (s *racingStore) runRace() {
 
 func (s *racingStore) EditLinks(ctx context.Context, edits []raftstore.LinkEdit) (raftstore.EditResult, error) {
 	s.runRace()
-	return s.Store.EditLinks(ctx, edits)
+	return s.wholeStore.EditLinks(ctx, edits)
 }
 
 func (s *racingStore) RewriteLinks(ctx context.Context, domain string, edit func(*link.Link) *link.Link, check func() error) (raftstore.EditResult, error) {
-	return s.Store.RewriteLinks(ctx, domain, edit, func() error {
+	return s.wholeStore.RewriteLinks(ctx, domain, edit, func() error {
 		s.runRace()
 		return check()
 	})

@@ -2,10 +2,8 @@ package admin
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"slices"
-	"time"
 
 	"turnout/admin/linkowner"
 	"turnout/api"
@@ -13,32 +11,16 @@ import (
 	"turnout/redirect/explain"
 )
 
-// leaseTimeout limits how long a write waits for this node to lease (reserve) a share of a link's
-// max_clicks.
-const leaseTimeout = time.Second
-
-// awaitLeases waits until this node has reserved a share of the clicks of each new click limit, so
-// that the client can try the link here immediately. It does nothing for a forwarded request,
-// because that client uses another node.
-func (s *Server) awaitLeases(r *request) {
-	if r.caller.forwardedBy != "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), leaseTimeout)
-	defer cancel()
-	s.opts.Limits.AwaitLeases(ctx)
-}
-
 // withLimit adds the state of the click limit to l's JSON, if l has a limit.
-func (s *Server) withLimit(l *link.Link) (json.Marshaler, error) {
+func (a *LinksAPI) withLimit(l *link.Link) (json.Marshaler, error) {
 	if l.MaxClicks == nil {
 		return l, nil
 	}
-	state, ok, err := s.opts.Limits.LimitState(l.Number)
+	state, ok, err := a.Limits.LimitState(l.Number)
 	if err != nil || !ok {
 		return l, err
 	}
-	state.Nodes = nonNil(state.Nodes)
+	state.Nodes = NonNil(state.Nodes)
 	return extendedLink{l, "limit", state}, nil
 }
 
@@ -72,11 +54,11 @@ func withNotices(l json.Marshaler, notices []string) json.Marshaler {
 }
 
 // givenNotices returns a notice for each partner that gains a link when it changes from old, which may be nil, to l.
-func (s *Server) givenNotices(old, l *link.Link) (notices []string) {
+func (a *LinksAPI) givenNotices(old, l *link.Link) (notices []string) {
 	if old == nil || old.Slug == l.Slug && slices.Equal(old.Tags, l.Tags) {
 		return nil
 	}
-	t := linkowner.NewTally(s.opts.Partners.Partners())
+	t := linkowner.NewTally(a.Partners.Partners())
 	t.Add(old, l)
 	for _, g := range t.Given() {
 		notices = append(notices, g.Notice())
@@ -85,9 +67,9 @@ func (s *Server) givenNotices(old, l *link.Link) (notices []string) {
 }
 
 // withBroken adds the broken targets of l, if there are any, to its JSON form encoded.
-func (s *Server) withBroken(encoded json.Marshaler, l *link.Link) json.Marshaler {
+func (a *LinksAPI) withBroken(encoded json.Marshaler, l *link.Link) json.Marshaler {
 	var list []api.BrokenTarget
-	for _, b := range s.opts.BrokenOf(l) {
+	for _, b := range a.Targets.BrokenOf(l) {
 		list = append(list, api.BrokenTarget{Target: b.URL, Reason: b.Reason, Since: b.Since})
 	}
 	if len(list) == 0 {
@@ -104,11 +86,11 @@ var locationFields = []struct{ field, singular, plural string }{
 
 // missingFieldNotices returns a notice for each location field that l's rules use but this node
 // cannot determine.
-func (s *Server) missingFieldNotices(l *link.Link) (notices []string) {
+func (a *LinksAPI) missingFieldNotices(l *link.Link) (notices []string) {
 	if len(l.Rules) == 0 {
 		return nil
 	}
-	missing := s.opts.MissingFields()
+	missing := a.Node.MissingFields()
 	for _, w := range locationFields {
 		remedy, unknown := missing[w.field]
 		if !unknown {
@@ -137,17 +119,17 @@ func (s *Server) missingFieldNotices(l *link.Link) (notices []string) {
 // explainNotices returns the missingFieldNotices for the link that an explanation found. Without
 // them the explanation could mislead, because its input can specify a country even if the node
 // cannot determine the country of real visitors.
-func (s *Server) explainNotices(found *explain.Lookup, override *link.Link) []string {
+func (a *LinksAPI) explainNotices(found *explain.Lookup, override *link.Link) []string {
 	key, err := link.ParseKey(found.Domain, found.Match, found.Slug)
 	if found.Slug == "" || err != nil {
 		return []string{} // no link matched
 	}
 	if override != nil && override.Key() == key {
-		return nonNil(s.missingFieldNotices(override))
+		return NonNil(a.missingFieldNotices(override))
 	}
-	l, err := s.opts.Store.Get(key)
+	l, err := a.Store.Get(key)
 	if err != nil {
 		return []string{} // deleted in the meantime
 	}
-	return nonNil(s.missingFieldNotices(l))
+	return NonNil(a.missingFieldNotices(l))
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/raftstore/state/limits"
 	"turnout/redirect/explain"
 )
@@ -90,7 +89,7 @@ func TestImportAwaitsLeases(t *testing.T) {
 // A node that cannot determine countries adds a notice to links whose rules use them, on writes,
 // reads and explanations.
 func TestMissingFieldNotices(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.MissingFields = func() map[string]string {
 			return map[string]string{"country": "choose a database", "asn": "add a database"}
 		}

@@ -461,18 +461,18 @@ func TestRenameToTheSameSlug(t *testing.T) {
 
 // A laggingTable is a store whose table receives a link only when someone waits for it.
 type laggingTable struct {
-	admin.Store
+	wholeStore
 	caughtUp *atomic.Bool
 }
 
 func (s laggingTable) Get(k link.Key) (*link.Link, error) {
 	s.caughtUp.Store(false)
-	return s.Store.Get(k)
+	return s.wholeStore.Get(k)
 }
 
 func (s laggingTable) List(q raftstore.ListQuery) (raftstore.ListPage, error) {
 	s.caughtUp.Store(false)
-	return s.Store.List(q)
+	return s.wholeStore.List(q)
 }
 
 func (s laggingTable) WaitForTable(context.Context) error {
@@ -482,7 +482,7 @@ func (s laggingTable) WaitForTable(context.Context) error {
 
 func TestReadsOfLinksWaitForTheTable(t *testing.T) {
 	var caughtUp atomic.Bool
-	a := newTestServer(t, func(o *admin.Options) { o.Store = laggingTable{o.Store, &caughtUp} })
+	a := newTestServer(t, func(o *options) { o.Store = laggingTable{o.Store, &caughtUp} })
 	a.put("/v1/links/a", jsonLink).want(t, 201, "")
 	for _, path := range []string{"/v1/links/a", "/v1/links/deleted", "/v1/links"} {
 		a.get(path)

@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
-	"turnout/admin"
 	"turnout/internal/testwait"
 )
 
@@ -67,7 +66,7 @@ func TestMetrics(t *testing.T) {
 
 func TestReadyz(t *testing.T) {
 	var asked time.Duration
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		ready := o.Ready
 		o.Ready = func(d time.Duration) error { asked = d; return ready(d) }
 	})

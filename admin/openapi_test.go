@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/clicklog/dimension"
 )
 
@@ -30,7 +29,7 @@ func TestSpecificationListsTheDimensions(t *testing.T) {
 func TestSpecificationAndRoutesAgree(t *testing.T) {
 	spec := loadSpec(t)
 	routed := map[string]bool{}
-	for _, r := range admin.Routes() {
+	for _, r := range allRoutes() {
 		path := strings.ReplaceAll(r.Pattern, "...", "")
 		name := r.Method + " " + path
 		routed[name] = true
@@ -96,7 +95,7 @@ func TestSpecificationListsAllProblems(t *testing.T) {
 
 func TestRoutesGolden(t *testing.T) {
 	var b strings.Builder
-	for _, r := range admin.Routes() {
+	for _, r := range allRoutes() {
 		who := "any token"
 		if r.Open {
 			who = "everybody"
@@ -109,7 +108,7 @@ func TestRoutesGolden(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "%-6s %-31s %s\n", r.Method, r.Pattern, who)
 	}
-	golden(t, "routes.golden", b.String())
+	golden(t, "routes.golden", strings.Join(slices.Sorted(strings.Lines(b.String())), ""))
 }
 
 // Browsers get the specification as plain text, because they would download YAML.

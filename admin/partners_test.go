@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/state/commission"
@@ -77,7 +76,7 @@ func (s *fakeStore) ResendPostbacks(_ context.Context, name string) (uint64, err
 }
 
 func TestPartners(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.EncryptSecret = func(context.Context, string) (string, error) { return "encrypted:x", nil }
 	})
 	put := func(body string) result { return a.put("/v1/partners/acme", body) }

@@ -16,18 +16,18 @@ import (
 )
 
 // payees returns the payees of all partners.
-func (s *Server) payees() map[string]salesapi.Payee {
+func (a *PartnersAPI) payees() map[string]salesapi.Payee {
 	payees := map[string]salesapi.Payee{}
-	for name, e := range s.opts.Partners.Partners() {
+	for name, e := range a.Partners.Partners() {
 		payees[name] = salesapi.PayeeOf(&e)
 	}
 	return payees
 }
 
 // payeeFor returns the payee of st, or nil if the partner was deleted or the caller doesn't manage partners.
-func (s *Server) payeeFor(caller principal, st *statements.Statement) *salesapi.Payee {
-	e, ok := s.opts.Partners.Partners()[st.Partner]
-	if !ok || !caller.hasAnyScope(canManage) {
+func (a *PartnersAPI) payeeFor(caller Caller, st *statements.Statement) *salesapi.Payee {
+	e, ok := a.Partners.Partners()[st.Partner]
+	if !ok || !caller.Meets(Manage) {
 		return nil
 	}
 	return new(salesapi.PayeeOf(&e).Since(st.Owed.LastSent))
@@ -43,8 +43,8 @@ func payoutProblem(err error, id string) error {
 	return err
 }
 
-func (s *Server) listPayouts(w *response, _ *request) error {
-	list, err := s.opts.Statements.Payouts()
+func (a *PartnersAPI) listPayouts(w *Response, _ *Request) error {
+	list, err := a.Statements.Payouts()
 	if err != nil {
 		return err
 	}
@@ -52,13 +52,13 @@ func (s *Server) listPayouts(w *response, _ *request) error {
 	for i := range list {
 		out.Payouts = append(out.Payouts, payoutfile.Summarize(&list[i]))
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // planPayout returns the payout that the body of r asks for.
-func (s *Server) planPayout(w *response, r *request) (plan payoutfile.Plan, err error) {
+func (a *PartnersAPI) planPayout(w *Response, r *Request) (plan payoutfile.Plan, err error) {
 	var in salesapi.PayoutRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return plan, err
 	}
 	service := payoutfile.Services[in.Service]
@@ -73,103 +73,103 @@ func (s *Server) planPayout(w *response, r *request) (plan payoutfile.Plan, err 
 	if len(minimum) < len(in.Minimum) || slices.ContainsFunc(slices.Collect(maps.Values(minimum)), money.Decimal.IsNegative) {
 		return plan, api.NewProblem(api.KindInvalid, "minimum: is %s, want one amount of zero or more for each currency", api.Clip(string(api.Encode(in.Minimum)))).At("minimum", "")
 	}
-	if err := s.awaitLedger(r); err != nil {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return plan, err
 	}
-	balances, err := s.opts.Statements.Balances(s.opts.Now())
-	return service.Plan(balances, s.payees(), minimum), err
+	balances, err := a.Statements.Balances(a.Router.Now())
+	return service.Plan(balances, a.payees(), minimum), err
 }
 
-func (s *Server) createPayout(w *response, r *request) error {
-	dryRun, err := r.bool("dry_run")
+func (a *PartnersAPI) createPayout(w *Response, r *Request) error {
+	dryRun, err := r.Bool("dry_run")
 	if err != nil {
 		return err
 	}
-	plan, err := s.planPayout(w, r)
+	plan, err := a.planPayout(w, r)
 	if err != nil {
 		return err
 	}
 	status := http.StatusOK
 	if !dryRun && len(plan.Items) > 0 {
-		ctx, cancel := r.writeContext()
+		ctx, cancel := r.WriteContext()
 		defer cancel()
 		plan.ID = payoutfile.NewID()
-		plan.CreatedBy = s.author(r).Name
+		plan.CreatedBy = a.Router.Author(r).Name
 		status = http.StatusCreated
-		index, err := s.opts.Statements.CreatePayout(ctx, statements.CreatePayout{Payout: plan.Payout})
+		index, err := a.Statements.CreatePayout(ctx, statements.CreatePayout{Payout: plan.Payout})
 		if err != nil {
 			return payoutProblem(err, plan.ID)
 		}
-		w.raiseIndex(index)
-		if plan.Payout, _, err = s.opts.Statements.Payout(plan.ID); err != nil {
+		w.RaiseIndex(index)
+		if plan.Payout, _, err = a.Statements.Payout(plan.ID); err != nil {
 			return err
 		}
 	}
-	out := payoutfile.Describe(&plan.Payout, s.payees())
+	out := payoutfile.Describe(&plan.Payout, a.payees())
 	out.LeftOut, out.Restore = plan.LeftOut, plan.Restore
-	return w.json(status, out)
+	return w.JSON(status, out)
 }
 
-func (s *Server) readPayout(id string) (salesapi.Payout, error) {
-	p, restore, err := s.opts.Statements.Payout(id)
-	out := payoutfile.Describe(&p, s.payees())
+func (a *PartnersAPI) readPayout(id string) (salesapi.Payout, error) {
+	p, restore, err := a.Statements.Payout(id)
+	out := payoutfile.Describe(&p, a.payees())
 	out.Restore = restore
 	return out, payoutProblem(err, id)
 }
 
-func (s *Server) getPayout(w *response, r *request) error {
-	p, err := s.readPayout(r.param)
+func (a *PartnersAPI) getPayout(w *Response, r *Request) error {
+	p, err := a.readPayout(r.Param)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, p)
+	return w.JSON(http.StatusOK, p)
 }
 
 // getPayoutFile needs a node that has caught up, so that it never hands out the file of a payout that has been paid.
-func (s *Server) getPayoutFile(w *response, r *request) error {
-	decimalComma, err := r.bool("decimal_comma")
+func (a *PartnersAPI) getPayoutFile(w *Response, r *Request) error {
+	decimalComma, err := r.Bool("decimal_comma")
 	if err != nil {
 		return err
 	}
-	p, err := s.readPayout(r.param)
+	p, err := a.readPayout(r.Param)
 	if err != nil {
 		return err
 	}
 	var file bytes.Buffer
-	currency := r.query.Get("currency")
+	currency := r.Query.Get("currency")
 	if err := payoutfile.Write(&file, &p, currency, decimalComma); err != nil {
 		return err
 	}
-	return w.table(payoutfile.Name(&p, currency), "csv", func(out io.Writer) error {
+	return writeTable(w, payoutfile.Name(&p, currency), "csv", func(out io.Writer) error {
 		_, err := file.WriteTo(out)
 		return err
 	})
 }
 
-func (s *Server) payPayout(w *response, r *request) error {
+func (a *PartnersAPI) payPayout(w *Response, r *Request) error {
 	var in struct {
 		Reference string `json:"reference"`
 	}
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	if err := checkReference(in.Reference); err != nil {
 		return err
 	}
-	return s.closePayout(w, r, statements.PayoutPaid, in.Reference)
+	return a.closePayout(w, r, statements.PayoutPaid, in.Reference)
 }
 
-func (s *Server) cancelPayout(w *response, r *request) error {
-	return s.closePayout(w, r, statements.PayoutCanceled, "")
+func (a *PartnersAPI) cancelPayout(w *Response, r *Request) error {
+	return a.closePayout(w, r, statements.PayoutCanceled, "")
 }
 
-func (s *Server) closePayout(w *response, r *request, status, reference string) error {
-	ctx, cancel := r.writeContext()
+func (a *PartnersAPI) closePayout(w *Response, r *Request, status, reference string) error {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Statements.ClosePayout(ctx, statements.ClosePayout{ID: r.param, Status: status, By: s.author(r).Name, Reference: reference})
+	index, err := a.Statements.ClosePayout(ctx, statements.ClosePayout{ID: r.Param, Status: status, By: a.Router.Author(r).Name, Reference: reference})
 	if err != nil {
-		return payoutProblem(err, r.param)
+		return payoutProblem(err, r.Param)
 	}
-	w.raiseIndex(index)
-	return s.getPayout(w, r)
+	w.RaiseIndex(index)
+	return a.getPayout(w, r)
 }

@@ -48,16 +48,16 @@ func (t entityTags) match(revision uint64) bool {
 	return t.any || slices.Contains(t.revisions, revision)
 }
 
-// notModified reports whether r's If-None-Match header matches revision.
-func notModified(r *request, revision uint64) (bool, error) {
+// NotModified reports whether r's If-None-Match header matches revision.
+func NotModified(r *Request, revision uint64) (bool, error) {
 	t, err := parseEntityTags(r.Header, "If-None-Match", true)
 	return err == nil && t.match(revision), err
 }
 
-// precondition converts the If-Match and If-None-Match headers of a write to a precondition for the
+// Precondition converts the If-Match and If-None-Match headers of a write to a precondition for the
 // store. current must return the resource's current revision. It is needed when If-Match does not
 // name a single nonzero revision, and is also saved for conflictProblem.
-func (r *request) precondition(current func() (uint64, error)) (raftstore.Precondition, error) {
+func (r *Request) Precondition(current func() (uint64, error)) (raftstore.Precondition, error) {
 	r.currentRevision = current
 	var p raftstore.Precondition
 	none, err := parseEntityTags(r.Header, "If-None-Match", true)
@@ -90,7 +90,7 @@ func (r *request) precondition(current func() (uint64, error)) (raftstore.Precon
 // conflictProblem converts [raftstore.ErrConflict] to a problem that names the failed header and
 // the current revision. That revision may be newer than the one that caused the conflict. Other
 // errors are returned unchanged.
-func (r *request) conflictProblem(err error) error {
+func (r *Request) conflictProblem(err error) error {
 	if r.currentRevision == nil || !errors.Is(err, raftstore.ErrConflict) {
 		return err
 	}

@@ -52,7 +52,7 @@ func (e *propagationStats) add(took time.Duration, missing []string) {
 func (e *propagationStats) summary() api.Propagation {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	v := api.Propagation{Edits: len(e.samples), Missing: nonNil(e.missing)}
+	v := api.Propagation{Edits: len(e.samples), Missing: NonNil(e.missing)}
 	if sorted := slices.Sorted(slices.Values(e.samples)); len(sorted) > 0 {
 		at := func(share float64) float64 {
 			return float64(sorted[int(share*float64(len(sorted)-1))].Microseconds()) / 1000
@@ -65,14 +65,14 @@ func (e *propagationStats) summary() api.Propagation {
 // awaitEverywhere waits until all other nodes have applied index, and returns the nodes that failed
 // to do so within propagationTimeout. The requests are made as the principal by, which must be
 // allowed to read links.
-func (s *Server) awaitEverywhere(ctx context.Context, by principal, index uint64) (missing []string) {
+func (rt *Router) awaitEverywhere(ctx context.Context, by Caller, index uint64) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)
 	defer cancel()
-	nodes := slices.DeleteFunc(s.memberIDs(), func(id string) bool { return id == s.opts.NodeID })
+	nodes := slices.DeleteFunc(rt.MemberIDs(), func(id string) bool { return id == rt.NodeID })
 	applied := make([]bool, len(nodes))
 	var all sync.WaitGroup
 	for i, node := range nodes {
-		all.Go(func() { applied[i] = s.awaitIndexOn(ctx, node, by, index) })
+		all.Go(func() { applied[i] = rt.awaitIndexOn(ctx, node, by, index) })
 	}
 	all.Wait()
 	for i, node := range nodes {
@@ -85,26 +85,26 @@ func (s *Server) awaitEverywhere(ctx context.Context, by principal, index uint64
 
 // awaitIndexOn waits until node has applied index, and reports whether it did. It uses an ordinary
 // read with min_index.
-func (s *Server) awaitIndexOn(ctx context.Context, node string, by principal, index uint64) bool {
+func (rt *Router) awaitIndexOn(ctx context.Context, node string, by Caller, index uint64) bool {
 	out, err := http.NewRequestWithContext(ctx, http.MethodGet, "/", nil)
 	if err != nil {
 		return false
 	}
 	out.URL = &url.URL{Path: "/v1/links", RawQuery: "limit=1&min_index=" + strconv.FormatUint(index, 10)}
-	out.Header.Set(forwardedHeader, s.opts.NodeID)
-	out.Header.Set(principalHeader, by.String())
-	res, err := s.sendToPeer(node, out)
+	out.Header.Set(ForwardedHeader, rt.NodeID)
+	out.Header.Set(CallerHeader, by.String())
+	res, err := rt.sendToPeer(node, out)
 	if err != nil {
 		return false
 	}
 	a, err := readPeerResponse(res, maxForwardResponse)
-	return err == nil && a.status == http.StatusOK
+	return err == nil && a.Status == http.StatusOK
 }
 
 // applyWaitParam handles the parameter wait=everywhere, which delays a successful response until
 // all nodes have applied the write.
-func (s *Server) applyWaitParam(w *response, r *request) error {
-	switch v := r.query.Get("wait"); v {
+func (rt *Router) applyWaitParam(w *Response, r *Request) error {
+	switch v := r.Query.Get("wait"); v {
 	case "":
 		return nil
 	case "everywhere":
@@ -113,7 +113,7 @@ func (s *Server) applyWaitParam(w *response, r *request) error {
 	}
 	w.beforeSuccess = func() {
 		began := time.Now()
-		missing := s.awaitEverywhere(r.Context(), r.caller, w.index)
+		missing := rt.awaitEverywhere(r.Context(), r.Caller, w.index)
 		w.Header().Set(everywhereHeader, strconv.FormatInt(time.Since(began).Milliseconds(), 10))
 		if len(missing) > 0 {
 			w.Header().Set(lateHeader, strings.Join(missing, ", "))
@@ -124,7 +124,7 @@ func (s *Server) applyWaitParam(w *response, r *request) error {
 
 // MeasurePropagation runs until ctx is done. While this node is the leader, it samples how long
 // edits take to reach all nodes.
-func (s *Server) MeasurePropagation(ctx context.Context) error {
+func (rt *Router) MeasurePropagation(ctx context.Context) error {
 	ticker := time.NewTicker(propagationInterval)
 	defer ticker.Stop()
 	for {
@@ -133,24 +133,23 @@ func (s *Server) MeasurePropagation(ctx context.Context) error {
 			return nil
 		case <-ticker.C:
 		}
-		next := s.opts.Store.AppliedIndex() + 1
-		if s.opts.Store.WaitApplied(ctx, next) != nil {
+		next := rt.store.AppliedIndex() + 1
+		if rt.store.WaitApplied(ctx, next) != nil {
 			return nil
 		}
-		if leader, ok := s.opts.Store.Leader(); !ok || leader.ID != s.opts.NodeID || len(s.memberIDs()) < 2 {
+		if leader, ok := rt.store.Leader(); !ok || leader.ID != rt.NodeID || len(rt.MemberIDs()) < 2 {
 			continue
 		}
 		began := time.Now()
-		missing := s.awaitEverywhere(ctx, principal{id: rootID, scopes: []api.Scope{api.ScopeAdmin}}, next)
+		missing := rt.awaitEverywhere(ctx, Caller{ID: RootID, Scopes: []api.Scope{api.ScopeAdmin}}, next)
 		if took := time.Since(began); took < propagationTimeout {
-			s.propagation.add(took, missing)
-			s.metrics.propagation.Observe(took.Seconds())
+			rt.propagation.add(took, missing)
+			rt.metrics.propagation.Observe(took.Seconds())
 		} else {
-			s.propagation.add(propagationTimeout, missing)
+			rt.propagation.add(propagationTimeout, missing)
 		}
 	}
 }
 
-func (s *Server) getPropagation(w *response, _ *request) error {
-	return w.json(http.StatusOK, s.propagation.summary())
-}
+// PropagationSummary returns how long recent edits took to reach all nodes.
+func (rt *Router) PropagationSummary() api.Propagation { return rt.propagation.summary() }

@@ -9,7 +9,7 @@ import (
 	"turnout/raftstore/link"
 )
 
-// A publicVisit describes a request that was received by [Server.ServePublic].
+// A publicVisit describes a request that was received by [Router.ServePublic].
 type publicVisit struct {
 	base string
 	turn api.Turn
@@ -21,25 +21,19 @@ type publicVisitKey struct{}
 // removed from the start of the path: [link.ConsolePath], [link.PartnerPagePath], or nothing on the partner page's
 // own host. The caller must ensure that the request was made over HTTPS.
 //
-// The partner page has its files, its session, and the routes that are open to the tokens of partners. The console
-// has all routes that aren't reserved for the admin port. Neither has endless streams.
-func (s *Server) ServePublic(w http.ResponseWriter, r *http.Request, base string, turn api.Turn) {
-	t, _, err := findRoute(r)
-	if base != link.ConsolePath && (err != nil || !t.isOnPartnerPage()) {
-		err = errNotOnPartnerPage()
-	} else if err == nil && (t.adminPort || t.endless) {
-		err = api.NewProblem(api.KindNoSuchPath, "%s %s is available only on the admin port", t.method, t.pattern)
+// Each has only the routes whose Reach includes it.
+func (rt *Router) ServePublic(w http.ResponseWriter, r *http.Request, base string, turn api.Turn) {
+	t, _, err := rt.Find(r)
+	if base != link.ConsolePath && (err != nil || t.Reach < PartnerPage) {
+		err = ErrNotOnPartnerPage()
+	} else if err == nil && t.Reach < PublicConsole {
+		err = api.NewProblem(api.KindNoSuchPath, "%s is available only on the admin port", t.Pattern)
 	}
 	if err != nil {
-		s.writeError(&response{ResponseWriter: w}, r, err)
+		rt.writeError(&Response{ResponseWriter: w}, r, err)
 		return
 	}
-	s.serve(w, r.WithContext(context.WithValue(r.Context(), publicVisitKey{}, &publicVisit{base, turn})), false)
-}
-
-func (t *route) isOnPartnerPage() bool {
-	return t.pattern == "/" || t.pattern == "/console/{file...}" || t.pattern == "/v1/session" ||
-		t.method == http.MethodGet && len(t.partnerScopes) > 0 && !t.endless
+	rt.serve(w, r.WithContext(context.WithValue(r.Context(), publicVisitKey{}, &publicVisit{base, turn})), false)
 }
 
 // visitOf returns nil for a request on the admin port or from another node.
@@ -48,25 +42,31 @@ func visitOf(r *http.Request) *publicVisit {
 	return v
 }
 
-// basePath returns the path below which the browser sees the routes, without a final slash.
-func basePath(r *http.Request) string {
+// BasePath returns the path below which the browser sees the routes, without a final slash.
+func BasePath(r *http.Request) string {
 	if v := visitOf(r); v != nil {
 		return v.base
 	}
 	return ""
 }
 
-func onPublicConsole(r *http.Request) bool { return basePath(r) == link.ConsolePath }
-func onPartnerPage(r *http.Request) bool   { return visitOf(r) != nil && !onPublicConsole(r) }
+// IsPublic reports whether r was made on the visitors' ports.
+func IsPublic(r *http.Request) bool { return visitOf(r) != nil }
+
+// OnPublicConsole reports whether r was made to the console on the visitors' ports.
+func OnPublicConsole(r *http.Request) bool { return BasePath(r) == link.ConsolePath }
+
+// OnPartnerPage reports whether r was made to the partner page on the visitors' ports.
+func OnPartnerPage(r *http.Request) bool { return visitOf(r) != nil && !OnPublicConsole(r) }
 
 // awaitTurn waits until a request from the visitors' ports may run. It does nothing for other requests.
-func (s *Server) awaitTurn(r *request) error {
+func (rt *Router) awaitTurn(r *Request) error {
 	v := visitOf(r.Request)
-	if v == nil || r.route.public || r.route.pattern == "/v1/session" {
+	if v == nil || r.Route.Needs.open || r.Route.path() == "/v1/session" {
 		return nil
 	}
-	caller := cmp.Or(r.caller.partner(), "person "+r.caller.id)
-	if r.route.method != http.MethodGet && !r.route.read {
+	caller := cmp.Or(r.Caller.Partner(), "person "+r.Caller.ID)
+	if r.Route.method() != http.MethodGet && !r.Route.Read {
 		// A write mostly waits for the cluster, so no query waits for it.
 		return v.turn.Enqueue(r.Context(), caller+" writing")
 	}
@@ -74,9 +74,14 @@ func (s *Server) awaitTurn(r *request) error {
 		return err
 	}
 	// The caller chooses how long this takes, so other callers must not have to wait for it.
-	if err := s.catchUp(r); err != nil {
+	if err := rt.catchUp(r); err != nil {
 		return err
 	}
-	r.query.Del("consistent")
+	r.Query.Del("consistent")
 	return v.turn.Begin(r.Context())
+}
+
+// ErrNotOnPartnerPage returns the problem for a path that the partner page doesn't have.
+func ErrNotOnPartnerPage() error {
+	return api.NewProblem(api.KindNoSuchPath, "this host serves only the partner page")
 }

@@ -11,14 +11,13 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/admin/session"
 	"turnout/raftstore/link"
 )
 
 // A waitRecorder is a store and an api.Turn that records what a request waits for.
 type waitRecorder struct {
-	admin.Store
+	wholeStore
 	waits   []string
 	reached uint64
 }
@@ -31,7 +30,7 @@ func (w *waitRecorder) record(what string) error {
 func (w *waitRecorder) Enqueue(context.Context, string) error { return w.record("own queue") }
 func (w *waitRecorder) Begin(context.Context) error           { return w.record("shared slot") }
 func (w *waitRecorder) Linearize(context.Context) error       { return w.record("leader") }
-func (w *waitRecorder) AppliedIndex() uint64                  { return max(w.reached, w.Store.AppliedIndex()) }
+func (w *waitRecorder) AppliedIndex() uint64                  { return max(w.reached, w.wholeStore.AppliedIndex()) }
 
 func (w *waitRecorder) WaitApplied(_ context.Context, index uint64) error {
 	w.reached = index
@@ -41,7 +40,7 @@ func (w *waitRecorder) WaitApplied(_ context.Context, index uint64) error {
 // A partner who waited for an index in the shared slot would hold up all other partners.
 func TestPartnerWaitsForAnIndexBeforeTakingASlot(t *testing.T) {
 	var recorder waitRecorder
-	a := newTestServer(t, func(o *admin.Options) { recorder.Store, o.Store = o.Store, &recorder })
+	a := newTestServer(t, func(o *options) { recorder.wholeStore, o.Store = o.Store, &recorder })
 	a.put("/v1/partners/mia", `{"tags":["mia"],"commission":{"percent":"10"}}`).want(t, 201, "")
 	var made struct{ Token string }
 	a.post("/v1/tokens", `{"partner":"mia"}`).want(t, 201, "").json(t, &made)
@@ -57,7 +56,7 @@ func TestPartnerWaitsForAnIndexBeforeTakingASlot(t *testing.T) {
 func TestExpiredLinkStartsNoSession(t *testing.T) {
 	for age, want := range map[time.Duration]int{session.LinkLifetime - time.Second: 200, session.LinkLifetime: 401} {
 		var earlier session.Service
-		a := newTestServer(t, func(o *admin.Options) { earlier = *o.Sessions })
+		a := newTestServer(t, func(o *options) { earlier = *o.Sessions })
 		earlier.Now = func() time.Time { return testTime.Add(-age) }
 		body := func() string {
 			secret, _, _, err := earlier.NewLink(session.AdminOwner("a", rootToken))

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/admin/importer"
 	"turnout/internal/testwait"
 	_ "turnout/node/modules" // The store has the modules that a node has.
@@ -25,7 +24,7 @@ import (
 )
 
 // newStoreAPI returns a server backed by a real store.
-func newStoreAPI(t *testing.T, change ...func(*admin.Options)) *testServer {
+func newStoreAPI(t *testing.T, change ...func(*options)) *testServer {
 	t.Helper()
 	store, err := raftstore.Open(raftstore.Options{Dir: t.TempDir(), NodeID: "a", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -37,7 +36,7 @@ func newStoreAPI(t *testing.T, change ...func(*admin.Options)) *testServer {
 		}
 	})
 	var a *testServer
-	a = newTestServer(t, func(o *admin.Options) {
+	a = newTestServer(t, func(o *options) {
 		o.Store, o.Mappings, o.Bans, o.Limits = store, mappings.Of(store), bans.Of(store), limits.Of(store)
 		o.Postings = conversions.Of(store)
 		o.Partners, o.BrokenOf, o.Costs = partners.Of(store), targets.Of(store).BrokenOf, costs.Of(store).Costs

@@ -25,12 +25,12 @@ import (
 // has depth 6.
 const maxDepth = 32
 
-// An object is a JSON object whose values have not been decoded yet.
-type object map[string]json.RawMessage
+// An Object is a JSON object whose values have not been decoded yet.
+type Object map[string]json.RawMessage
 
-// parseObject parses b as exactly one JSON object. It rejects invalid UTF-8, duplicate names at any
+// ParseObject parses b as exactly one JSON object. It rejects invalid UTF-8, duplicate names at any
 // level, and trailing data.
-func parseObject(b []byte) (object, error) {
+func ParseObject(b []byte) (Object, error) {
 	b = charset.StripBOM(b) // Windows editors add a byte order mark
 	if !utf8.Valid(b) {
 		return nil, api.NewProblem(api.KindMalformedJSON, "the body is not valid UTF-8")
@@ -38,7 +38,7 @@ func parseObject(b []byte) (object, error) {
 	if err := checkJSON(b); err != nil {
 		return nil, err
 	}
-	var o object
+	var o Object
 	if err := json.Unmarshal(b, &o); err != nil || o == nil {
 		return nil, malformed(b, 0, "the body is not a JSON object, want {…}")
 	}
@@ -74,27 +74,27 @@ func malformed(b []byte, offset int, detail string) *api.Problem {
 	return p
 }
 
-// has reports whether o has a member called name whose value is not null.
-func (o object) has(name string) bool {
+// Has reports whether o has a member called name whose value is not null.
+func (o Object) Has(name string) bool {
 	v, ok := o[name]
 	return ok && string(v) != "null"
 }
 
-// setDefault sets the named member to value if the member is missing or null.
-func (o object) setDefault(name, value string) {
-	if !o.has(name) {
+// SetDefault sets the named member to value if the member is missing or null.
+func (o Object) SetDefault(name, value string) {
+	if !o.Has(name) {
 		o[name] = api.JSONString(value)
 	}
 }
 
-// bytes returns the JSON encoding of o.
-func (o object) bytes() []byte {
+// Bytes returns the JSON encoding of o.
+func (o Object) Bytes() []byte {
 	return bytes.TrimSpace(api.Encode(o))
 }
 
-// decode decodes o into the struct that v points to. It returns a problem that names the field if a
+// Decode decodes o into the struct that v points to. It returns a problem that names the field if a
 // member is unknown or has the wrong type.
-func (o object) decode(v any) error {
+func (o Object) Decode(v any) error {
 	fields := map[string]reflect.Value{}
 	s := reflect.ValueOf(v).Elem()
 	for _, f := range reflect.VisibleFields(s.Type()) {
@@ -115,9 +115,9 @@ func (o object) decode(v any) error {
 	return nil
 }
 
-// decodeMember is like decode for an object that is the named member of a request's body.
-func (o object) decodeMember(name string, v any) error {
-	err := o.decode(v)
+// DecodeMember is like decode for an object that is the named member of a request's body.
+func (o Object) DecodeMember(name string, v any) error {
+	err := o.Decode(v)
 	if p, ok := errors.AsType[*api.Problem](err); ok {
 		p.Field, p.Detail = name+"."+p.Field, name+"."+p.Detail
 	}
@@ -132,7 +132,7 @@ func describeType(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[time.Time]():
 		return "an RFC 3339 time like 2026-11-27T00:00:00Z"
-	case t == reflect.TypeFor[[]object]():
+	case t == reflect.TypeFor[[]Object]():
 		return "an array of objects"
 	case t.Kind() == reflect.Slice:
 		return "an array of strings"
@@ -146,13 +146,13 @@ func describeType(t reflect.Type) string {
 	return "a string"
 }
 
-// annotate converts a *[link.FieldError] to a problem that includes the field's value in o. It
+// Annotate converts a *[link.FieldError] to a problem that includes the field's value in o. It
 // returns other errors unchanged.
-func (o object) annotate(err error) error {
+func (o Object) Annotate(err error) error {
 	if _, ok := errors.AsType[*link.FieldError](err); !ok {
 		return err
 	}
-	p := toProblem(err)
+	p := ToProblem(err)
 	if p.Field != "" {
 		p.Value = api.Clip(string(o.lookup(p.Field)))
 	}
@@ -161,7 +161,7 @@ func (o object) annotate(err error) error {
 
 // lookup returns the value at a path such as rules[2].when.cidr[0], or nil if there is none. It
 // cannot find members whose names contain a dot.
-func (o object) lookup(path string) json.RawMessage {
+func (o Object) lookup(path string) json.RawMessage {
 	var found json.RawMessage
 	for step := range strings.SplitSeq(path, ".") {
 		name, indices, _ := strings.Cut(step, "[")
@@ -184,4 +184,12 @@ func (o object) lookup(path string) json.RawMessage {
 		}
 	}
 	return found
+}
+
+// ValueOr returns *v, or fallback if v is nil.
+func ValueOr[T any](v *T, fallback T) T {
+	if v == nil {
+		return fallback
+	}
+	return *v
 }

@@ -3,7 +3,7 @@ package admin
 import "testing"
 
 func TestObjectAt(t *testing.T) {
-	o, err := parseObject([]byte("\ufeff" + `{"a":1,"rules":[{},{"when":{"cidr":["x","y"]}}],"n":[[1,2],[3]],"null":null}`))
+	o, err := ParseObject([]byte("\ufeff" + `{"a":1,"rules":[{},{"when":{"cidr":["x","y"]}}],"n":[[1,2],[3]],"null":null}`))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ var badBodies = []struct {
 	{"weights", `{"target":"https://e.com/","split":[{"target":"https://e.com/","weight":0},{"target":"https://e.com/","weight":0}]}`, 400, "invalid", "split", "no weight above 0"},
 	{"time zone", `{"target":"https://e.com/","rules":[{"when":{"hours":["09:00-17:00"],"tz":"Mars/Phobos"},"target":"https://e.com/"}]}`, 400, "invalid", "rules[0].when.tz", "IANA"},
 	{"fraud", `{"target":"https://e.com/","fraud":{"action":"reroute"}}`, 400, "invalid", "fraud.target", "reroute needs one"},
-	{"huge", `{"target":"https://e.com/","note":"` + strings.Repeat("x", admin.BodyLimit) + `"}`, 413, "too-large", "", "1048576"},
+	{"huge", `{"target":"https://e.com/","note":"` + strings.Repeat("x", admin.MiB) + `"}`, 413, "too-large", "", "1048576"},
 }
 
 // Bodies with a byte order mark or in UTF-16, as Windows editors save them, are accepted.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
 	"turnout/api"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
@@ -196,11 +195,11 @@ func isOpen(t *testing.T, c call) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	pattern, _, err := admin.FindRoute(r)
+	pattern, _, err := findRoute(r)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return slices.ContainsFunc(admin.Routes(), func(r admin.RouteInfo) bool {
+	return slices.ContainsFunc(allRoutes(), func(r routeInfo) bool {
 		return r.Method == c.method && r.Pattern == pattern && r.Open
 	})
 }
@@ -213,13 +212,13 @@ func TestEveryRouteHasACase(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		pattern, _, err := admin.FindRoute(r)
+		pattern, _, err := findRoute(r)
 		if err != nil {
 			t.Fatal(err)
 		}
 		tried[tt.method+" "+pattern] = true
 	}
-	for _, r := range admin.Routes() {
+	for _, r := range allRoutes() {
 		if !tried[r.Method+" "+r.Pattern] {
 			t.Errorf("%s %s has no case", r.Method, r.Pattern)
 		}
@@ -268,7 +267,7 @@ func TestRoutesOfPartnerTokens(t *testing.T) {
 	var made api.Token
 	a.post("/v1/tokens", `{"partner":"mia"}`).want(t, 201, "").json(t, &made)
 	var open []string
-	for _, r := range admin.Routes() {
+	for _, r := range allRoutes() {
 		if r.Open {
 			continue
 		}

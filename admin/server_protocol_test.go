@@ -14,7 +14,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"turnout/admin"
 )
 
 // Every well-formed request, even OPTIONS *, gets a response from this package.
@@ -39,7 +38,7 @@ func TestOptionsOfTheWholeServer(t *testing.T) {
 
 // Metrics are served in the documented format regardless of the Accept header.
 func TestMetricsAreOfOneType(t *testing.T) {
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.Metrics = promhttp.HandlerFor(prometheus.NewRegistry(), promhttp.HandlerOpts{})
 	})
 	got := a.do(call{method: "GET", path: "/metrics", header: map[string]string{"Accept": "application/openmetrics-text"}}).want(t, 200, "")

@@ -17,7 +17,6 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
 	"turnout/internal/testwait"
 )
 
@@ -140,7 +139,7 @@ func TestShutdownGivesUp(t *testing.T) {
 // A panic affects only its own request.
 func TestPanics(t *testing.T) {
 	mid := false
-	a := newTestServer(t, func(o *admin.Options) {
+	a := newTestServer(t, func(o *options) {
 		o.Metrics = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			if mid {
 				w.Header().Set("Content-Length", "100")

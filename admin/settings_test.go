@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
@@ -89,35 +88,35 @@ func TestDomains(t *testing.T) {
 
 // A contendedStore performs a competing write before each write, a given number of times.
 type contendedStore struct {
-	admin.Store
+	wholeStore
 	conflicts int
 }
 
 func (c *contendedStore) Put(ctx context.Context, l *link.Link, p raftstore.Precondition) (raftstore.PutResult, error) {
 	c.conflicts--
 	if c.conflicts >= 0 {
-		if _, err := c.Store.Put(ctx, l, raftstore.Precondition{}); err != nil {
+		if _, err := c.wholeStore.Put(ctx, l, raftstore.Precondition{}); err != nil {
 			return raftstore.PutResult{}, err
 		}
 	}
-	return c.Store.Put(ctx, l, p)
+	return c.wholeStore.Put(ctx, l, p)
 }
 
 func (c *contendedStore) PutSettings(ctx context.Context, v link.Settings, p raftstore.Precondition) (uint64, error) {
 	c.conflicts--
 	if c.conflicts >= 0 {
-		if _, err := c.Store.PutSettings(ctx, v, raftstore.Precondition{}); err != nil {
+		if _, err := c.wholeStore.PutSettings(ctx, v, raftstore.Precondition{}); err != nil {
 			return 0, err
 		}
 	}
-	return c.Store.PutSettings(ctx, v, p)
+	return c.wholeStore.PutSettings(ctx, v, p)
 }
 
 // A PATCH without a precondition never fails with precondition-failed.
 func TestPatchRetriesOnConflict(t *testing.T) {
 	c := &contendedStore{}
-	a := newTestServer(t, func(o *admin.Options) {
-		c.Store = o.Store
+	a := newTestServer(t, func(o *options) {
+		c.wholeStore = o.Store
 		o.Store = c
 	})
 	a.addLink("x", "https://e.com/")

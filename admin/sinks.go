@@ -25,27 +25,27 @@ type clusterSinks struct {
 	MissingNodes []string    `json:"missing_nodes"`
 }
 
-func (s *Server) listSinks(w *response, r *request) error {
-	local := nodeSinks{s.opts.NodeID, nonNil(s.opts.Sinks.Sinks())}
-	if r.query.Get("node") != allNodes {
-		return w.json(http.StatusOK, local)
+func (a *ClicksAPI) listSinks(w *Response, r *Request) error {
+	local := nodeSinks{a.Router.NodeID, NonNil(a.Sinks.Sinks())}
+	if r.Query.Get("node") != AllNodes {
+		return w.JSON(http.StatusOK, local)
 	}
-	responses, err := s.fanOut(r, peerHeaderTimeout)
+	responses, err := a.Router.FanOut(r, PeerHeaderTimeout)
 	if err != nil {
 		return err
 	}
 	c := clusterSinks{}
-	c.Nodes, c.MissingNodes = decodeResponses[nodeSinks](responses)
-	c.Nodes = sortByNode(append(c.Nodes, local), func(n nodeSinks) string { return n.Node })
-	return w.json(http.StatusOK, c)
+	c.Nodes, c.MissingNodes = DecodeResponses[nodeSinks](responses)
+	c.Nodes = SortByNode(append(c.Nodes, local), func(n nodeSinks) string { return n.Node })
+	return w.JSON(http.StatusOK, c)
 }
 
-func (s *Server) pauseSink(w *response, r *request) error {
-	return s.changeSink(w, r, s.withState(s.opts.Sinks.Pause))
+func (a *ClicksAPI) pauseSink(w *Response, r *Request) error {
+	return a.changeSink(w, r, a.withState(a.Sinks.Pause))
 }
 
-func (s *Server) resumeSink(w *response, r *request) error {
-	return s.changeSink(w, r, s.withState(s.opts.Sinks.Resume))
+func (a *ClicksAPI) resumeSink(w *Response, r *Request) error {
+	return a.changeSink(w, r, a.withState(a.Sinks.Resume))
 }
 
 const (
@@ -55,26 +55,26 @@ const (
 
 	// redriveTimeout is the time limit for the whole request. It leaves the node some time to
 	// report its result.
-	redriveTimeout = redriveRunTime + writeTimeout
+	redriveTimeout = redriveRunTime + WriteTimeout
 )
 
-func (s *Server) redriveSink(w *response, r *request) error {
-	return s.changeSink(w, r, func(ctx context.Context, name string) (clicklog.SinkStatus, error) {
+func (a *ClicksAPI) redriveSink(w *Response, r *Request) error {
+	return a.changeSink(w, r, func(ctx context.Context, name string) (clicklog.SinkStatus, error) {
 		ctx, cancel := context.WithTimeout(ctx, redriveRunTime)
 		defer cancel()
-		defer context.AfterFunc(s.stopping, cancel)()
-		done, err := s.opts.Sinks.Redrive(ctx, name)
+		defer context.AfterFunc(a.Router.Stopping, cancel)()
+		done, err := a.Sinks.Redrive(ctx, name)
 		if err != nil {
 			return clicklog.SinkStatus{}, err
 		}
-		state, err := s.sinkState(name)
+		state, err := a.sinkState(name)
 		state.Redriven = &done
 		return state, err
 	})
 }
 
-func (s *Server) forgetSink(w *response, r *request) error {
-	return s.changeSink(w, r, s.opts.Sinks.Forget)
+func (a *ClicksAPI) forgetSink(w *Response, r *Request) error {
+	return a.changeSink(w, r, a.Sinks.Forget)
 }
 
 // A rewindRequest is the body of POST /v1/sinks/{name}/rewind. Exactly one field must be set.
@@ -83,9 +83,9 @@ type rewindRequest struct {
 	Time   *time.Time `json:"time"`
 }
 
-func (s *Server) rewindSink(w *response, r *request) error {
+func (a *ClicksAPI) rewindSink(w *Response, r *Request) error {
 	var in rewindRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	var to Position
@@ -95,7 +95,7 @@ func (s *Server) rewindSink(w *response, r *request) error {
 	case in.Offset != nil && *in.Offset == 0:
 		return api.NewProblem(api.KindInvalid, "offset: want at least 1, the offset of the first record").At("offset", "0")
 	case in.Offset != nil:
-		if r.query.Get("node") == allNodes {
+		if r.Query.Get("node") == AllNodes {
 			return api.NewProblem(api.KindInvalid, "offset: each node has its own offsets; want time, or one node").At("offset", strconv.FormatUint(*in.Offset, 10))
 		}
 		to.Offset = *in.Offset
@@ -104,50 +104,50 @@ func (s *Server) rewindSink(w *response, r *request) error {
 	default:
 		to.Time = *in.Time
 	}
-	return s.changeSink(w, r, s.withState(func(ctx context.Context, name string) error { return s.opts.Sinks.Rewind(ctx, name, to) }))
+	return a.changeSink(w, r, a.withState(func(ctx context.Context, name string) error { return a.Sinks.Rewind(ctx, name, to) }))
 }
 
 // A sinkAction modifies a sink and returns its new status.
 type sinkAction func(ctx context.Context, name string) (clicklog.SinkStatus, error)
 
 // withState returns a sinkAction that calls do and then looks up the sink's status.
-func (s *Server) withState(do func(ctx context.Context, name string) error) sinkAction {
+func (a *ClicksAPI) withState(do func(ctx context.Context, name string) error) sinkAction {
 	return func(ctx context.Context, name string) (clicklog.SinkStatus, error) {
 		if err := do(ctx, name); err != nil {
 			return clicklog.SinkStatus{}, err
 		}
-		return s.sinkState(name)
+		return a.sinkState(name)
 	}
 }
 
-func (s *Server) sinkState(name string) (clicklog.SinkStatus, error) {
-	all := s.opts.Sinks.Sinks()
+func (a *ClicksAPI) sinkState(name string) (clicklog.SinkStatus, error) {
+	all := a.Sinks.Sinks()
 	i := slices.IndexFunc(all, func(v clicklog.SinkStatus) bool { return v.Name == name })
 	if i < 0 {
-		return clicklog.SinkStatus{}, ErrUnknownSink
+		return clicklog.SinkStatus{}, api.ErrUnknownSink
 	}
 	return all[i], nil
 }
 
 // changeSink applies do to the sink named in the path and responds with the new status.
-func (s *Server) changeSink(w *response, r *request, do sinkAction) error {
-	if r.query.Get("node") == allNodes {
-		return s.changeSinkOnAll(w, r, do)
+func (a *ClicksAPI) changeSink(w *Response, r *Request, do sinkAction) error {
+	if r.Query.Get("node") == AllNodes {
+		return a.changeSinkOnAll(w, r, do)
 	}
-	state, err := s.changeLocalSink(r, do)
+	state, err := a.changeLocalSink(r, do)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, state)
+	return w.JSON(http.StatusOK, state)
 }
 
 // changeLocalSink applies do to this node's sink and returns the new status.
-func (s *Server) changeLocalSink(r *request, do sinkAction) (clicklog.SinkStatus, error) {
-	ctx, cancel := r.writeContext()
+func (a *ClicksAPI) changeLocalSink(r *Request, do sinkAction) (clicklog.SinkStatus, error) {
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	state, err := do(ctx, r.param)
-	if errors.Is(err, ErrUnknownSink) {
-		err = api.NewProblem(api.KindNotFound, "there is no sink %q on node %q", api.Clip(r.param), s.opts.NodeID).At("name", r.param)
+	state, err := do(ctx, r.Param)
+	if errors.Is(err, api.ErrUnknownSink) {
+		err = api.NewProblem(api.KindNotFound, "there is no sink %q on node %q", api.Clip(r.Param), a.Router.NodeID).At("name", r.Param)
 	}
 	return state, err
 }
@@ -171,35 +171,59 @@ type refusedNode struct {
 
 // changeSinkOnAll is like changeSink, but runs on all nodes. If every node refuses, it returns this
 // node's error.
-func (s *Server) changeSinkOnAll(w *response, r *request, do sinkAction) error {
-	var local nodeResponse
+func (a *ClicksAPI) changeSinkOnAll(w *Response, r *Request, do sinkAction) error {
+	var local NodeResponse
 	var localErr error
-	responses, err := s.fanOutWith(r, r.route.writeTimeout(), func() {
+	responses, err := a.Router.FanOutWith(r, r.Route.TimeLimit(), func() {
 		var state clicklog.SinkStatus
-		if state, localErr = s.changeLocalSink(r, do); localErr == nil {
-			local = nodeResponse{node: s.opts.NodeID, peerResponse: peerResponse{status: http.StatusOK, body: api.Encode(state)}}
+		if state, localErr = a.changeLocalSink(r, do); localErr == nil {
+			local = NodeResponse{Node: a.Router.NodeID, PeerResponse: PeerResponse{Status: http.StatusOK, Body: api.Encode(state)}}
 			return
 		}
-		p := toProblem(localErr)
-		local = nodeResponse{node: s.opts.NodeID, peerResponse: peerResponse{status: p.Status, body: api.Encode(p)}}
+		p := ToProblem(localErr)
+		local = NodeResponse{Node: a.Router.NodeID, PeerResponse: PeerResponse{Status: p.Status, Body: api.Encode(p)}}
 	})
 	if err != nil {
 		return err
 	}
 	c := sinkResults{Nodes: []sinkResult{}, Refused: []refusedNode{}, MissingNodes: []string{}}
-	for _, v := range sortByNode(append(responses, local), func(v nodeResponse) string { return v.node }) {
-		result := sinkResult{Node: v.node}
+	for _, v := range SortByNode(append(responses, local), func(v NodeResponse) string { return v.Node }) {
+		result := sinkResult{Node: v.Node}
 		switch {
-		case v.err != nil || !json.Valid(v.body):
-			c.MissingNodes = append(c.MissingNodes, v.node)
-		case v.status == http.StatusOK && json.Unmarshal(v.body, &result.Sink) == nil:
+		case v.Err != nil || !json.Valid(v.Body):
+			c.MissingNodes = append(c.MissingNodes, v.Node)
+		case v.Status == http.StatusOK && json.Unmarshal(v.Body, &result.Sink) == nil:
 			c.Nodes = append(c.Nodes, result)
 		default:
-			c.Refused = append(c.Refused, refusedNode{v.node, v.body})
+			c.Refused = append(c.Refused, refusedNode{v.Node, v.Body})
 		}
 	}
 	if len(c.Nodes) == 0 && len(c.MissingNodes) == 0 {
 		return localErr
 	}
-	return w.json(http.StatusOK, c)
+	return w.JSON(http.StatusOK, c)
+}
+
+// Sinks inspects and controls the destinations that this node ships its clicks to. Its methods return
+// [api.ErrUnknownSink], or an error that wraps [api.ErrSinkState], if the request is at fault.
+type Sinks interface {
+	Sinks() []clicklog.SinkStatus
+	Pause(ctx context.Context, name string) error
+	Resume(ctx context.Context, name string) error
+	Rewind(ctx context.Context, name string, to Position) error
+
+	// Redrive resends a sink's dead letters until none are left or ctx is done. It returns an error
+	// only if it could not start.
+	Redrive(ctx context.Context, name string) (clicklog.Redriven, error)
+
+	// Forget removes the state of a sink that is no longer configured, so that a new sink with the
+	// same name starts fresh. It returns the sink's final status.
+	Forget(ctx context.Context, name string) (clicklog.SinkStatus, error)
+}
+
+// A Position is the point in the click log that a sink is rewound to: an offset, or the first
+// record at or after a time.
+type Position struct {
+	Offset uint64 // used if Time is zero
+	Time   time.Time
 }

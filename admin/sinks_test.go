@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
+	"turnout/api"
 )
 
 func TestSinks(t *testing.T) {
@@ -27,7 +27,7 @@ func TestSinks(t *testing.T) {
 	}
 	a.post("/v1/sinks/lake/resume", "").want(t, 404, "not-found")
 	a.do(call{method: "DELETE", path: "/v1/sinks/lake"}).want(t, 404, "not-found")
-	a.sinks.state = fmt.Errorf("%w: the oldest record is 900", admin.ErrSinkState)
+	a.sinks.state = fmt.Errorf("%w: the oldest record is 900", api.ErrSinkState)
 	if got := a.post("/v1/sinks/warehouse/rewind", `{"offset":7}`).want(t, 409, "sink-state"); !strings.Contains(got.body, "900") {
 		t.Errorf("%s does not say why", got.body)
 	}
@@ -49,7 +49,7 @@ func TestRedriveSink(t *testing.T) {
 	if got := a.post("/v1/sinks/warehouse/redrive?node=all", "").want(t, 200, ""); !strings.Contains(got.body, `"redriven":{"acked":5,`) {
 		t.Errorf("%s does not say what each node did", got.body)
 	}
-	a.sinks.state = fmt.Errorf("%w: sink is paused", admin.ErrSinkState)
+	a.sinks.state = fmt.Errorf("%w: sink is paused", api.ErrSinkState)
 	a.post("/v1/sinks/warehouse/redrive", "").want(t, 409, "sink-state")
 }
 

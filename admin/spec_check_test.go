@@ -16,12 +16,11 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"turnout/admin"
 )
 
 // parseSpec parses openapi.yaml once for all tests, because parsing is slow.
 var parseSpec = sync.OnceValues(func() (*openapi3.T, error) {
-	return openapi3.NewLoader().LoadFromData(admin.OpenAPI)
+	return openapi3.NewLoader().LoadFromFile("openapi.yaml")
 })
 
 func loadSpec(t testing.TB) *openapi3.T {
@@ -40,7 +39,7 @@ func (a *testServer) checkSpec(c call, got result) {
 		a.t.Errorf("%s %s: Turnout-Index is %q", c.method, c.path, got.header.Get("Turnout-Index"))
 	}
 	req := a.request(context.Background(), c)
-	pattern, param, err := admin.FindRoute(req)
+	pattern, param, err := findRoute(req)
 	if err != nil || c.method == http.MethodHead {
 		return
 	}

@@ -10,13 +10,14 @@ import (
 	"testing"
 
 	"turnout/admin"
+	"turnout/admin/importer"
 )
 
 // An import stops before it uses the reserved disk space, and reports what it has written.
 func TestImportStopsBeforeTheDiskIsFull(t *testing.T) {
 	a := newTestServer(t)
 	looks := 0
-	admin.LimitSpools(a.server, 64<<20, func() uint64 {
+	limitSpools(a.server, 64<<20, func() uint64 {
 		looks++
 		if looks > 1 {
 			return admin.ReservedSpace
@@ -24,11 +25,11 @@ func TestImportStopsBeforeTheDiskIsFull(t *testing.T) {
 		return 1 << 40
 	})
 	var file strings.Builder
-	for i := range admin.BatchLinks + 1 {
+	for i := range importer.MaxBatchLinks + 1 {
 		fmt.Fprintf(&file, "{\"slug\":\"%d\",\"target\":\"https://e.com/\"}\n", i)
 	}
 	got := a.do(call{method: "POST", path: "/v1/import", body: file.String(), header: ndjson}).want(t, 507, "no-space")
-	if !strings.Contains(got.body, fmt.Sprintf(`"created":%d`, admin.BatchLinks)) || !strings.Contains(got.body, "the changes counted here were made") {
+	if !strings.Contains(got.body, fmt.Sprintf(`"created":%d`, importer.MaxBatchLinks)) || !strings.Contains(got.body, "the changes counted here were made") {
 		t.Errorf("got %s", got.body)
 	}
 }
@@ -51,7 +52,7 @@ func TestCutOffInEveryFormat(t *testing.T) {
 			t.Errorf("%s: got %s", format, got.body)
 		}
 		looks := 0
-		admin.LimitSpools(a.server, 64<<20, func() uint64 {
+		limitSpools(a.server, 64<<20, func() uint64 {
 			looks++
 			if looks > 1 {
 				return 0
@@ -72,7 +73,7 @@ func TestCutOffInEveryFormat(t *testing.T) {
 func TestSpoolsSeeSpaceRunOut(t *testing.T) {
 	a := newTestServer(t)
 	looks := 0
-	admin.LimitSpools(a.server, 64<<20, func() uint64 {
+	limitSpools(a.server, 64<<20, func() uint64 {
 		looks++
 		if looks > 1 {
 			return admin.ReservedSpace
@@ -91,7 +92,7 @@ func TestSpoolsSeeSpaceRunOut(t *testing.T) {
 		t.Errorf("got %d, %v after %d looks", got.status, err, looks+9)
 	}
 	// The size limit also applies to a body of unknown length.
-	admin.LimitSpools(a.server, 1000, func() uint64 { return 1 << 40 })
+	limitSpools(a.server, 1000, func() uint64 { return 1 << 40 })
 	if got, err := a.send("/v1/restore", &endless{2000}); err != nil || got.status != 413 {
 		t.Errorf("got %d %s, %v", got.status, got.body, err)
 	}
@@ -103,7 +104,7 @@ func TestSpoolsLeaveSpace(t *testing.T) {
 	a.importLines("a", "b")
 	var free atomic.Uint64
 	free.Store(1 << 40)
-	admin.LimitSpools(a.server, 1000, free.Load)
+	limitSpools(a.server, 1000, free.Load)
 	calls := []call{
 		{method: "POST", path: "/v1/import", body: fileLine, header: ndjson},
 		{method: "POST", path: "/v1/import?mode=replace", body: fileLine, header: ndjson},

@@ -50,12 +50,12 @@ const (
 
 // statementParams returns the parameters month and format. It also waits for recent sales to be
 // attributed.
-func (s *Server) statementParams(r *request) (m statements.Month, format string, err error) {
-	format = cmp.Or(r.query.Get("format"), "json")
-	if m, _, err = s.opts.Statements.MonthAt(s.opts.Now()); err != nil {
+func (a *PartnersAPI) statementParams(r *Request) (m statements.Month, format string, err error) {
+	format = cmp.Or(r.Query.Get("format"), "json")
+	if m, _, err = a.Statements.MonthAt(a.Router.Now()); err != nil {
 		return m, format, err
 	}
-	if text := r.query.Get("month"); text != "" {
+	if text := r.Query.Get("month"); text != "" {
 		if m, err = statements.ParseMonth(text); err != nil {
 			return m, format, api.NewProblem(api.KindBadParameter, "month: %v", err).At("month", text)
 		}
@@ -63,16 +63,16 @@ func (s *Server) statementParams(r *request) (m statements.Month, format string,
 	if format != "json" && format != "csv" && format != "xlsx" {
 		return m, format, api.NewProblem(api.KindBadParameter, "format: is %q, want json, csv or xlsx", api.Clip(format)).At("format", format)
 	}
-	return m, format, s.awaitLedger(r)
+	return m, format, AwaitLedger(r, a.Conversions)
 }
 
-// table responds with the CSV file or workbook that write produces. name has no extension.
-func (w *response) table(name, format string, write func(io.Writer) error) error {
+// writeTable responds with the CSV file or workbook that write produces. name has no extension.
+func writeTable(w *Response, name, format string, write func(io.Writer) error) error {
 	contentType := "text/csv; charset=utf-8"
 	if format == "xlsx" {
 		contentType = linkfile.XLSX.ContentType()
 	}
-	body := bufio.NewWriterSize(w.attachment(name+"."+format, contentType), 64<<10)
+	body := bufio.NewWriterSize(w.Attachment(name+"."+format, contentType), 64<<10)
 	if err := write(body); err != nil {
 		return err
 	}
@@ -81,46 +81,46 @@ func (w *response) table(name, format string, write func(io.Writer) error) error
 
 // statementList returns the statements of a month, including those of the partners that have a
 // commission but no lines.
-func (s *Server) statementList(r *request, m statements.Month) (salesapi.StatementList, error) {
+func (a *PartnersAPI) statementList(r *Request, m statements.Month) (salesapi.StatementList, error) {
 	var earning []string
-	for name, e := range s.opts.Partners.Partners() {
+	for name, e := range a.Partners.Partners() {
 		if e.Value.Terms() != nil {
 			earning = append(earning, name)
 		}
 	}
-	list, err := s.opts.Statements.StatementsOf(m, s.opts.Now(), earning)
+	list, err := a.Statements.StatementsOf(m, a.Router.Now(), earning)
 	if err != nil {
 		return salesapi.StatementList{}, err
 	}
 	v := reporting.DescribeStatements(m, list)
 	for i := range list {
-		v.Statements[i].Payee = s.payeeFor(r.caller, &list[i])
+		v.Statements[i].Payee = a.payeeFor(r.Caller, &list[i])
 	}
-	_, v.TimeZone, err = s.opts.Statements.MonthAt(s.opts.Now())
+	_, v.TimeZone, err = a.Statements.MonthAt(a.Router.Now())
 	return v, err
 }
 
-func (s *Server) listStatements(w *response, r *request) error {
-	m, format, err := s.statementParams(r)
+func (a *PartnersAPI) listStatements(w *Response, r *Request) error {
+	m, format, err := a.statementParams(r)
 	if err != nil {
 		return err
 	}
-	list, err := s.statementList(r, m)
+	list, err := a.statementList(r, m)
 	switch {
 	case err != nil:
 		return err
 	case format == "json":
-		return w.json(http.StatusOK, list)
+		return w.JSON(http.StatusOK, list)
 	}
-	return w.table("statements-"+list.Month, format, func(out io.Writer) error { return reporting.WriteStatements(out, format, &list) })
+	return writeTable(w, "statements-"+list.Month, format, func(out io.Writer) error { return reporting.WriteStatements(out, format, &list) })
 }
 
 // checkPayee returns a problem unless the named partner exists, or had statements before it was deleted.
-func (s *Server) checkPayee(name string) error {
-	if _, exists := s.opts.Partners.Partners()[name]; exists {
+func (a *PartnersAPI) checkPayee(name string) error {
+	if _, exists := a.Partners.Partners()[name]; exists {
 		return nil
 	}
-	found, err := s.opts.Statements.HasStatements(name)
+	found, err := a.Statements.HasStatements(name)
 	if err == nil && (!found || strings.ContainsRune(name, 0)) {
 		return api.NewProblem(api.KindNotFound, "there is no partner %q", api.Clip(name)).At("partner", name)
 	}
@@ -128,103 +128,103 @@ func (s *Server) checkPayee(name string) error {
 }
 
 // checkOwnStatements returns a problem if a partner asks for the statements of another.
-func (r *request) checkOwnStatements() error {
-	if own := r.caller.partner(); own != "" && own != r.param {
-		return api.NewProblem(api.KindNotFound, "the token sees only the statements of %s", own).At("partner", r.param)
+func checkOwnStatements(r *Request) error {
+	if own := r.Caller.Partner(); own != "" && own != r.Param {
+		return api.NewProblem(api.KindNotFound, "the token sees only the statements of %s", own).At("partner", r.Param)
 	}
 	return nil
 }
 
 // listStatementMonths responds with all statements of a partner and their total.
-func (s *Server) listStatementMonths(w *response, r *request) error {
-	if err := r.checkOwnStatements(); err != nil {
+func (a *PartnersAPI) listStatementMonths(w *Response, r *Request) error {
+	if err := checkOwnStatements(r); err != nil {
 		return err
 	}
-	if err := s.checkPayee(r.param); err != nil {
+	if err := a.checkPayee(r.Param); err != nil {
 		return err
 	}
-	if err := s.awaitLedger(r); err != nil {
+	if err := AwaitLedger(r, a.Conversions); err != nil {
 		return err
 	}
-	list, err := s.opts.Statements.StatementHistory(r.param, s.opts.Now())
+	list, err := a.Statements.StatementHistory(r.Param, a.Router.Now())
 	if err != nil {
 		return err
 	}
-	v := reporting.DescribeHistory(list, !r.caller.binding.Empty())
-	if _, v.TimeZone, err = s.opts.Statements.MonthAt(s.opts.Now()); err != nil {
+	v := reporting.DescribeHistory(list, !r.Caller.Binding.Empty())
+	if _, v.TimeZone, err = a.Statements.MonthAt(a.Router.Now()); err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, v)
+	return w.JSON(http.StatusOK, v)
 }
 
 // getStatement responds with a statement and a page of its lines, or with a file of all its lines.
-func (s *Server) getStatement(w *response, r *request) error {
-	if err := r.checkOwnStatements(); err != nil {
+func (a *PartnersAPI) getStatement(w *Response, r *Request) error {
+	if err := checkOwnStatements(r); err != nil {
 		return err
 	}
-	m, format, err := s.statementParams(r)
+	m, format, err := a.statementParams(r)
 	if err != nil {
 		return err
 	}
-	q := statements.Query{Partner: r.param, Month: m, Now: s.opts.Now(), Cursor: r.query.Get("cursor")}
-	if q.HeldFor, err = statements.ParseHold(r.query.Get("held_for")); err != nil {
-		return api.NewProblem(api.KindBadParameter, "held_for: %v", err).At("held_for", r.query.Get("held_for"))
+	q := statements.Query{Partner: r.Param, Month: m, Now: a.Router.Now(), Cursor: r.Query.Get("cursor")}
+	if q.HeldFor, err = statements.ParseHold(r.Query.Get("held_for")); err != nil {
+		return api.NewProblem(api.KindBadParameter, "held_for: %v", err).At("held_for", r.Query.Get("held_for"))
 	}
-	if format != "json" && (r.query.Has("limit") || q.Cursor != "") {
+	if format != "json" && (r.Query.Has("limit") || q.Cursor != "") {
 		return api.NewProblem(api.KindBadParameter, "format: a file has all lines; leave out limit and cursor").At("format", format)
 	}
-	limit, err := r.number("limit", 1, maxStatementPage, defaultStatementPage)
+	limit, err := r.Number("limit", 1, maxStatementPage, defaultStatementPage)
 	q.Limit = int(limit)
 	if err != nil {
 		return err
 	}
-	if err := s.checkPayee(q.Partner); err != nil {
+	if err := a.checkPayee(q.Partner); err != nil {
 		return err
 	}
 	if format == "json" {
-		return s.respondWithStatement(w, r, q)
+		return a.respondWithStatement(w, r, q)
 	}
 	read := func(q statements.Query) (statements.Page, error) {
-		if err := s.recheckToken(r.caller); err != nil {
+		if err := a.Router.Recheck(r.Caller); err != nil {
 			return statements.Page{}, err
 		}
-		page, err := s.opts.Statements.StatementLines(q)
-		hideOthersClicks(r.caller, page.Lines)
+		page, err := a.Statements.StatementLines(q)
+		hideOthersClicks(r.Caller, page.Lines)
 		return page, err
 	}
 	page, err := read(q)
 	if err != nil {
 		return err
 	}
-	return w.table("statement-"+q.Partner+"-"+m.String(), format, func(out io.Writer) error {
+	return writeTable(w, "statement-"+q.Partner+"-"+m.String(), format, func(out io.Writer) error {
 		return reporting.WriteLines(out, format, q, page, read)
 	})
 }
 
 // hideOthersClicks replaces the IDs of clicks that were not on the partner's links, if the caller is the partner.
-func hideOthersClicks(caller principal, lines []statements.Line) {
+func hideOthersClicks(caller Caller, lines []statements.Line) {
 	for i := range lines {
-		if l := &lines[i]; l.Link == "" && caller.partner() != "" {
+		if l := &lines[i]; l.Link == "" && caller.Partner() != "" {
 			l.ClickID = conversions.HideClickID(l.ClickID, l.TxID)
 		}
 	}
 }
 
-func (s *Server) respondWithStatement(w *response, r *request, q statements.Query) error {
-	st, page, err := s.opts.Statements.Statement(q)
+func (a *PartnersAPI) respondWithStatement(w *Response, r *Request, q statements.Query) error {
+	st, page, err := a.Statements.Statement(q)
 	if err != nil {
 		return statementProblem(err)
 	}
-	hideOthersClicks(r.caller, page.Lines)
-	v := salesapi.Statement{StatementSummary: reporting.DescribeStatement(&st, !r.caller.binding.Empty()), Lines: reporting.DescribeLines(&page, q.Now)}
-	v.Payee = s.payeeFor(r.caller, &st)
+	hideOthersClicks(r.Caller, page.Lines)
+	v := salesapi.Statement{StatementSummary: reporting.DescribeStatement(&st, !r.Caller.Binding.Empty()), Lines: reporting.DescribeLines(&page, q.Now)}
+	v.Payee = a.payeeFor(r.Caller, &st)
 	if page.Next != "" {
 		v.NextCursor = &page.Next
 	}
-	if _, v.TimeZone, err = s.opts.Statements.MonthAt(q.Now); err != nil {
+	if _, v.TimeZone, err = a.Statements.MonthAt(q.Now); err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, v)
+	return w.JSON(http.StatusOK, v)
 }
 
 func statementProblem(err error) error {
@@ -267,8 +267,8 @@ func checkReference(text string) error {
 }
 
 // pay marks the statements in the request as paid, and returns their month.
-func (s *Server) pay(w *response, r *request, in salesapi.PayRequest[map[string]string]) (m statements.Month, err error) {
-	c := statements.Pay{Payable: map[string]statements.Money{}, By: s.author(r).Name, Reference: in.Reference}
+func (a *PartnersAPI) pay(w *Response, r *Request, in salesapi.PayRequest[map[string]string]) (m statements.Month, err error) {
+	c := statements.Pay{Payable: map[string]statements.Money{}, By: a.Router.Author(r).Name, Reference: in.Reference}
 	if c.Month, err = parseMonthField(in.Month); err != nil {
 		return m, err
 	}
@@ -285,66 +285,66 @@ func (s *Server) pay(w *response, r *request, in salesapi.PayRequest[map[string]
 		if c.Payable[partner], err = parseMoney("payable", in.Payable[partner]); err != nil {
 			return m, err
 		}
-		if err := s.checkPayee(partner); err != nil {
+		if err := a.checkPayee(partner); err != nil {
 			return m, err
 		}
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Statements.PayStatements(ctx, c)
-	w.raiseIndex(index)
+	index, err := a.Statements.PayStatements(ctx, c)
+	w.RaiseIndex(index)
 	return c.Month, statementProblem(err)
 }
 
 // payStatements marks the statements of several partners as paid; see [statements.Statements.PayStatements].
-func (s *Server) payStatements(w *response, r *request) error {
+func (a *PartnersAPI) payStatements(w *Response, r *Request) error {
 	var in salesapi.PayRequest[map[string]string]
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
-	m, err := s.pay(w, r, in)
+	m, err := a.pay(w, r, in)
 	if err != nil {
 		return err
 	}
-	list, err := s.statementList(r, m)
+	list, err := a.statementList(r, m)
 	if err != nil {
 		return err
 	}
-	return w.json(http.StatusOK, list)
+	return w.JSON(http.StatusOK, list)
 }
 
-func (s *Server) payStatement(w *response, r *request) error {
+func (a *PartnersAPI) payStatement(w *Response, r *Request) error {
 	var in salesapi.PayRequest[string]
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
-	m, err := s.pay(w, r, salesapi.PayRequest[map[string]string]{Month: in.Month, Payable: map[string]map[string]string{r.param: in.Payable}, Reference: in.Reference})
+	m, err := a.pay(w, r, salesapi.PayRequest[map[string]string]{Month: in.Month, Payable: map[string]map[string]string{r.Param: in.Payable}, Reference: in.Reference})
 	if err != nil {
 		return err
 	}
-	return s.respondWithStatement(w, r, statements.Query{Partner: r.param, Month: m, Now: s.opts.Now(), Limit: defaultStatementPage})
+	return a.respondWithStatement(w, r, statements.Query{Partner: r.Param, Month: m, Now: a.Router.Now(), Limit: defaultStatementPage})
 }
 
-func (s *Server) reopenStatement(w *response, r *request) error {
+func (a *PartnersAPI) reopenStatement(w *Response, r *Request) error {
 	var in struct {
 		Month string `json:"month"`
 	}
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
 	m, err := parseMonthField(in.Month)
 	if err != nil {
 		return err
 	}
-	if err := s.checkPayee(r.param); err != nil {
+	if err := a.checkPayee(r.Param); err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Statements.ReopenStatement(ctx, statements.Reopen{Partner: r.param, Month: m, By: s.author(r).Name})
+	index, err := a.Statements.ReopenStatement(ctx, statements.Reopen{Partner: r.Param, Month: m, By: a.Router.Author(r).Name})
 	if err != nil {
 		return statementProblem(err)
 	}
-	w.raiseIndex(index)
-	return s.respondWithStatement(w, r, statements.Query{Partner: r.param, Month: m, Now: s.opts.Now(), Limit: defaultStatementPage})
+	w.RaiseIndex(index)
+	return a.respondWithStatement(w, r, statements.Query{Partner: r.Param, Month: m, Now: a.Router.Now(), Limit: defaultStatementPage})
 }

@@ -24,27 +24,27 @@ const (
 
 // linkStats responds with a link's counts, summed over all nodes. If the request was forwarded, it
 // responds with the counts of one dataset.
-func (s *Server) linkStats(w *response, r *request) error {
-	k, err := s.resolveKey(r)
+func (a *ClicksAPI) linkStats(w *Response, r *Request) error {
+	k, err := a.Router.ResolveKey(r)
 	if err != nil {
 		return err
 	}
-	step, since, err := r.statsRange(s.opts.Now().UTC())
+	step, since, err := parseStatsRange(r, a.Router.Now().UTC())
 	if err != nil {
 		return err
 	}
-	l, err := s.statsLink(r, k)
+	l, err := a.statsLink(r, k)
 	if err != nil {
 		return err
 	}
-	if r.caller.partner() != "" && !r.caller.binding.OwnsAllClicks(l) {
+	if r.Caller.Partner() != "" && !r.Caller.Binding.OwnsAllClicks(l) {
 		return api.NewProblem(api.KindForbidden, "the link's stats include clicks that aren't the partner's; use /v1/reports?slug=%s instead", api.Clip(l.Slug))
 	}
 	q := stats.Query{Number: l.Number, Domain: l.Domain, Slug: l.Slug, NamedSince: l.CreatedAt, Since: since, Step: step}
-	if r.caller.forwardedBy == "" {
-		return s.mergeStats(w, r, l, q)
+	if r.Caller.ForwardedBy == "" {
+		return a.mergeStats(w, r, l, q)
 	}
-	return s.serveDataset(w, r, statsQuery(q))
+	return a.serveDataset(w, r, statsQuery(q))
 }
 
 // statsQuery returns a function that runs q on a dataset.
@@ -55,11 +55,11 @@ func statsQuery(q stats.Query) datasetQuery {
 // statsLink returns the link selected by the "number" parameter, or the link with key k if that
 // parameter is absent. If the numbered link no longer exists, the result has only the number and
 // the key.
-func (s *Server) statsLink(r *request, k link.Key) (*link.Link, error) {
-	l, err := r.visibleLink(s.opts.Store.Get(k))
-	text := r.query.Get("number")
+func (a *ClicksAPI) statsLink(r *Request, k link.Key) (*link.Link, error) {
+	l, err := r.VisibleLink(a.Store.Get(k))
+	text := r.Query.Get("number")
 	if text == "" {
-		return l, linkNotFound(err, k)
+		return l, LinkNotFound(err, k)
 	}
 	if err != nil && !errors.Is(err, raftstore.ErrNotFound) {
 		return nil, err
@@ -70,24 +70,24 @@ func (s *Server) statsLink(r *request, k link.Key) (*link.Link, error) {
 		return nil, api.NewProblem(api.KindBadParameter, "number: want a link's number, such as the link_number of a click id").At("number", text)
 	case err == nil && l.Number == number:
 		return l, nil
-	case !r.caller.binding.Empty():
-		return nil, linkNotFound(raftstore.ErrNotFound, k)
+	case !r.Caller.Binding.Empty():
+		return nil, LinkNotFound(raftstore.ErrNotFound, k)
 	}
 	// Older counts are stored by link name rather than by number, so they may belong to another
 	// link. Setting the creation time in the future excludes them.
-	never := s.opts.Now().Add(statsRetention)
+	never := a.Router.Now().Add(statsRetention)
 	return &link.Link{Number: number, Domain: k.Domain, Slug: k.Slug, Match: k.Match, CreatedAt: never}, nil
 }
 
 // mergeStats collects the counts of all nodes and responds with their sum.
-func (s *Server) mergeStats(w *response, r *request, l *link.Link, q stats.Query) error {
+func (a *ClicksAPI) mergeStats(w *Response, r *Request, l *link.Link, q stats.Query) error {
 	// Make all nodes use the same start time, and wait until they have applied this revision of the
 	// link.
-	r.query.Set("since", q.Since.Format(time.RFC3339))
-	if index, _ := strconv.ParseUint(r.query.Get("min_index"), 10, 64); index < l.Revision {
-		r.query.Set("min_index", strconv.FormatUint(l.Revision, 10))
+	r.Query.Set("since", q.Since.Format(time.RFC3339))
+	if index, _ := strconv.ParseUint(r.Query.Get("min_index"), 10, 64); index < l.Revision {
+		r.Query.Set("min_index", strconv.FormatUint(l.Revision, 10))
 	}
-	responses, err := s.queryDatasets(r, q.Since, peerHeaderTimeout, statsQuery(q))
+	responses, err := a.queryDatasets(r, q.Since, PeerHeaderTimeout, statsQuery(q))
 	if err != nil {
 		return err
 	}
@@ -104,24 +104,24 @@ func (s *Server) mergeStats(w *response, r *request, l *link.Link, q stats.Query
 		} else if len(resp.Sources) > 0 {
 			v.MissingNodes = append(v.MissingNodes, resp.Node)
 		}
-		for _, gap := range resp.GapsIn(q.Since, s.opts.Now()) {
+		for _, gap := range resp.GapsIn(q.Since, a.Router.Now()) {
 			v.Incomplete = append(v.Incomplete, api.IncompleteStats(gap))
 		}
 	}
-	if !r.caller.binding.Empty() {
+	if !r.Caller.Binding.Empty() {
 		v.Nodes = []api.StatsNode{} // the offsets would reveal the total number of clicks
 	}
-	viewer := reporting.NewViewer(s.opts.Store, s.opts.Partners, r.caller.binding)
-	if results, err = reporting.AddLedgerToStats(r.Context(), s.opts.Postings, viewer, q, s.opts.Now().Add(statsRetention), results); err != nil {
+	viewer := reporting.NewViewer(a.Store, a.Partners, r.Caller.Binding)
+	if results, err = reporting.AddLedgerToStats(r.Context(), a.Postings, viewer, q, a.Router.Now().Add(statsRetention), results); err != nil {
 		return err
 	}
 	v.Steps, v.Total = stats.Merge(results)
-	v.Steps = nonNil(v.Steps)
+	v.Steps = NonNil(v.Steps)
 	if v.Step == stats.Total {
 		v.Steps = []stats.StepSummary{}
 	}
-	w.warn(v.MissingNodes, v.Warnings(s.opts.Now()))
-	return w.json(http.StatusOK, v)
+	w.Warn(v.MissingNodes, v.Warnings(a.Router.Now()))
+	return w.JSON(http.StatusOK, v)
 }
 
 // addNodeStats records in v how far a node has counted its clicks and which periods are incomplete.
@@ -132,10 +132,10 @@ func addNodeStats(v *api.LinkStats, node string, result *stats.Result) {
 	}
 }
 
-// statsRange parses the "step" and "since" parameters. The start time is rounded down to the step
+// parseStatsRange parses the "step" and "since" parameters. The start time is rounded down to the step
 // and limited to the retention period.
-func (r *request) statsRange(now time.Time) (step stats.Step, since time.Time, err error) {
-	step = stats.Step(r.query.Get("step"))
+func parseStatsRange(r *Request, now time.Time) (step stats.Step, since time.Time, err error) {
+	step = stats.Step(r.Query.Get("step"))
 	size, defaultPeriod := time.Hour, 24*time.Hour
 	switch step {
 	case "":
@@ -149,7 +149,7 @@ func (r *request) statsRange(now time.Time) (step stats.Step, since time.Time, e
 		return "", since, api.NewProblem(api.KindBadParameter, "step: want hour, day or total").At("step", string(step))
 	}
 	since = now.Add(-defaultPeriod)
-	text := r.query.Get("since")
+	text := r.Query.Get("since")
 	if text != "" {
 		if since, err = api.ParseSince(text, now); err != nil {
 			return "", since, err
@@ -159,7 +159,7 @@ func (r *request) statsRange(now time.Time) (step stats.Step, since time.Time, e
 	if oldest := now.Add(-statsRetention).Truncate(size); since.Before(oldest) {
 		since = oldest
 	}
-	if step == stats.Hourly && now.Sub(since) > maxSteps*time.Hour && r.caller.forwardedBy == "" {
+	if step == stats.Hourly && now.Sub(since) > maxSteps*time.Hour && r.Caller.ForwardedBy == "" {
 		return "", since, api.NewProblem(api.KindBadParameter, "since: hourly steps go back %d hours at most; want step=day, or a shorter period", maxSteps).At("since", text)
 	}
 	return step, since, nil

@@ -34,18 +34,18 @@ type StoreEvents interface {
 	StoreEvents(f salesapi.StoreEventFilter) (events []salesapi.StoreEvent, waiting int, err error)
 }
 
-func (s *Server) describeStore(v stores.Store) salesapi.Store {
+func (a *SalesAPI) describeStore(v stores.Store) salesapi.Store {
 	out := salesapi.Store{Name: v.Name, Kind: v.Value.Kind, HasSecret: v.Value.Secret != "", CreatedAt: v.Created, Revision: v.Revision}
-	out.Path, out.Events, out.NeededIf = s.opts.StoreEvents.Webhook(v.Name, v.Value.Kind)
-	out.OptionalEvents = nonNil(slices.Sorted(maps.Keys(out.NeededIf)))
+	out.Path, out.Events, out.NeededIf = a.StoreEvents.Webhook(v.Name, v.Value.Kind)
+	out.OptionalEvents = NonNil(slices.Sorted(maps.Keys(out.NeededIf)))
 	return out
 }
 
 // secretWarnings returns a warning for each other store that has the secret of v. It skips secrets that this node
 // can't decrypt, such as those from a backup, because no event can be verified with them.
-func (s *Server) secretWarnings(v stores.Store) []string {
+func (a *SalesAPI) secretWarnings(v stores.Store) []string {
 	plain := func(v stores.Store) string {
-		secret, err := s.opts.DecryptSecret(v.Value.Secret)
+		secret, err := a.Secrets.DecryptSecret(v.Value.Secret)
 		if err != nil {
 			return ""
 		}
@@ -53,7 +53,7 @@ func (s *Server) secretWarnings(v stores.Store) []string {
 	}
 	warnings := []string{}
 	secret := plain(v)
-	all := s.opts.Stores.Stores()
+	all := a.Stores.Stores()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		if name != v.Name && secret != "" && plain(all[name]) == secret {
 			warnings = append(warnings, fmt.Sprintf("the store %s has the same secret, so an order that is sent to both is booked and paid twice; "+
@@ -65,22 +65,22 @@ func (s *Server) secretWarnings(v stores.Store) []string {
 
 // askOtherNodes repeats r on all other nodes, unless r comes from one. It returns their responses, and
 // the IDs of the nodes that failed.
-func askOtherNodes[T any](s *Server, r *request) (got []T, missing []string, err error) {
-	var responses []nodeResponse
-	if r.caller.forwardedBy == "" {
-		responses, err = s.fanOut(r, peerHeaderTimeout)
+func askOtherNodes[T any](router *Router, r *Request) (got []T, missing []string, err error) {
+	var responses []NodeResponse
+	if r.Caller.ForwardedBy == "" {
+		responses, err = router.FanOut(r, PeerHeaderTimeout)
 	}
-	got, missing = decodeResponses[T](responses)
+	got, missing = DecodeResponses[T](responses)
 	return got, missing, err
 }
 
 // listStores responds with the stores, and their activity on all nodes.
-func (s *Server) listStores(w *response, r *request) error {
-	activity, err := s.opts.StoreEvents.StoreActivity()
+func (a *SalesAPI) listStores(w *Response, r *Request) error {
+	activity, err := a.StoreEvents.StoreActivity()
 	if err != nil {
 		return err
 	}
-	others, missing, err := askOtherNodes[salesapi.StoreList](s, r)
+	others, missing, err := askOtherNodes[salesapi.StoreList](a.Router, r)
 	if err != nil {
 		return err
 	}
@@ -91,126 +91,116 @@ func (s *Server) listStores(w *response, r *request) error {
 			activity[other.Name] = sum
 		}
 	}
-	out, all := salesapi.StoreList{Stores: []salesapi.StoreStatus{}, MissingNodes: missing}, s.opts.Stores.Stores()
+	out, all := salesapi.StoreList{Stores: []salesapi.StoreStatus{}, MissingNodes: missing}, a.Stores.Stores()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		out.Stores = append(out.Stores, salesapi.StoreStatus{Store: s.describeStore(all[name]), StoreActivity: activity[name]})
+		out.Stores = append(out.Stores, salesapi.StoreStatus{Store: a.describeStore(all[name]), StoreActivity: activity[name]})
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 func storeNotFound(name string) error {
 	return api.NewProblem(api.KindNotFound, "there is no store %q", api.Clip(name)).At("name", name)
 }
 
-func (s *Server) getStore(w *response, r *request) error {
-	v, ok := s.opts.Stores.Stores()[r.param]
+func (a *SalesAPI) getStore(w *Response, r *Request) error {
+	v, ok := a.Stores.Stores()[r.Param]
 	if !ok {
-		return storeNotFound(r.param)
+		return storeNotFound(r.Param)
 	}
-	return w.versioned(r, v.Revision, s.describeStore(v))
+	return w.Versioned(r, v.Revision, a.describeStore(v))
 }
 
 // storeWrite returns a write to the store named in the path, with the request's precondition.
-func (s *Server) storeWrite(r *request) (stores.Put, error) {
-	p, err := r.precondition(func() (uint64, error) { return s.opts.Stores.Stores()[r.param].Revision, nil })
-	return stores.Put{Name: r.param, Precondition: p}, err
+func (a *SalesAPI) storeWrite(r *Request) (stores.Put, error) {
+	p, err := r.Precondition(func() (uint64, error) { return a.Stores.Stores()[r.Param].Revision, nil })
+	return stores.Put{Name: r.Param, Precondition: p}, err
 }
 
-func (s *Server) putStore(w *response, r *request) error {
-	body, err := r.object(w)
+func (a *SalesAPI) putStore(w *Response, r *Request) error {
+	body, err := r.Object(w)
 	if err != nil {
 		return err
 	}
-	c, err := s.storeWrite(r)
+	c, err := a.storeWrite(r)
 	if err != nil {
 		return err
 	}
 	for _, readOnly := range []string{"name", "has_secret", "path", "events", "optional_events", "optional_events_needed_if", "warnings", "created_at", "revision"} {
 		delete(body, readOnly) // A client may send back what it got.
 	}
-	if err := body.decode(&c.Settings); err != nil {
+	if err := body.Decode(&c.Settings); err != nil {
 		return err
 	}
 	// A secret is usually pasted, so it may have picked up white space. The error must not quote it.
 	c.Secret = strings.TrimSpace(c.Secret)
 	if err := c.Check(c.Name); err != nil {
 		delete(body, "secret")
-		return body.annotate(err)
+		return body.Annotate(err)
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
 	if c.KeepSecret = c.Secret == ""; !c.KeepSecret && !c.Encrypted() {
-		if c.Secret, err = s.opts.EncryptSecret(ctx, c.Secret); err != nil {
+		if c.Secret, err = a.Secrets.EncryptSecret(ctx, c.Secret); err != nil {
 			return err
 		}
 	}
-	created, index, err := s.opts.Stores.PutStore(ctx, c)
+	created, index, err := a.Stores.PutStore(ctx, c)
 	if err != nil {
 		return err
 	}
-	stored, ok := s.opts.Stores.Stores()[c.Name]
+	stored, ok := a.Stores.Stores()[c.Name]
 	if !ok {
 		return storeNotFound(c.Name) // It was deleted right after the write.
 	}
-	w.raiseIndex(index)
-	w.setRevision(stored.Revision)
-	out := s.describeStore(stored)
-	out.Warnings = s.secretWarnings(stored)
-	return w.upserted(created, out)
+	w.RaiseIndex(index)
+	w.SetRevision(stored.Revision)
+	out := a.describeStore(stored)
+	out.Warnings = a.secretWarnings(stored)
+	return w.Upserted(created, out)
 }
 
-func (s *Server) deleteStore(w *response, r *request) error {
-	c, err := s.storeWrite(r)
+func (a *SalesAPI) deleteStore(w *Response, r *Request) error {
+	c, err := a.storeWrite(r)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
 	c.Delete = true
-	_, index, err := s.opts.Stores.PutStore(ctx, c)
+	_, index, err := a.Stores.PutStore(ctx, c)
 	if errors.Is(err, raftstore.ErrNotFound) {
-		return storeNotFound(r.param)
+		return storeNotFound(r.Param)
 	} else if err != nil {
 		return err
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }
 
 // listStoreEvents responds with the latest events of a store on all nodes.
-func (s *Server) listStoreEvents(w *response, r *request) error {
-	limit, err := r.number("limit", 1, 1000, 100)
+func (a *SalesAPI) listStoreEvents(w *Response, r *Request) error {
+	limit, err := r.Number("limit", 1, 1000, 100)
 	if err != nil {
 		return err
 	}
-	f := salesapi.StoreEventFilter{Store: r.param, Outcome: r.query.Get("outcome"), Order: r.query.Get("order"), Limit: int(limit)}
+	f := salesapi.StoreEventFilter{Store: r.Param, Outcome: r.Query.Get("outcome"), Order: r.Query.Get("order"), Limit: int(limit)}
 	if f.Outcome != "" && !slices.Contains(salesapi.StoreEventOutcomes, f.Outcome) {
 		return api.NewProblem(api.KindBadParameter, "outcome: is %q, want one of %s", api.Clip(f.Outcome), strings.Join(salesapi.StoreEventOutcomes, ", ")).At("outcome", f.Outcome)
 	}
-	if _, ok := s.opts.Stores.Stores()[f.Store]; !ok && r.caller.forwardedBy == "" {
+	if _, ok := a.Stores.Stores()[f.Store]; !ok && r.Caller.ForwardedBy == "" {
 		return storeNotFound(f.Store)
 	}
 	var out salesapi.StoreEventList
-	if out.Events, out.Waiting, err = s.opts.StoreEvents.StoreEvents(f); err != nil {
+	if out.Events, out.Waiting, err = a.StoreEvents.StoreEvents(f); err != nil {
 		return err
 	}
-	others, missing, err := askOtherNodes[salesapi.StoreEventList](s, r)
+	others, missing, err := askOtherNodes[salesapi.StoreEventList](a.Router, r)
 	if err != nil {
 		return err
 	}
 	for _, list := range others {
 		out.Events, out.Waiting = append(out.Events, list.Events...), out.Waiting+list.Waiting
 	}
-	smallsort.Stable(out.Events, func(a, b salesapi.StoreEvent) int { return b.Time.Compare(a.Time) })
-	out.Events, out.MissingNodes = nonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
-	return w.json(http.StatusOK, out)
-}
-
-// hasShopifyStore reports whether a Shopify store is connected.
-func (s *Server) hasShopifyStore() bool {
-	for _, store := range s.opts.Stores.Stores() {
-		if store.Value.Kind == stores.Shopify {
-			return true
-		}
-	}
-	return false
+	smallsort.Stable(out.Events, func(x, y salesapi.StoreEvent) int { return y.Time.Compare(x.Time) })
+	out.Events, out.MissingNodes = NonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
+	return w.JSON(http.StatusOK, out)
 }

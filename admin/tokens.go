@@ -28,23 +28,23 @@ func describeToken(t raftstore.Token) api.Token {
 
 // managesToken reports whether p, which has the scope manage, may see and delete t. A partner's token can only read a
 // part of what a Manager can, so a Manager gains nothing from one.
-func (p principal) managesToken(t raftstore.Token) bool {
-	return p.hasAnyScope(adminOnly) || t.Links.PartnerName() != ""
+func managesToken(p Caller, t raftstore.Token) bool {
+	return p.Meets(Admin) || t.Links.PartnerName() != ""
 }
 
-func (s *Server) listTokens(w *response, r *request) error {
-	out := api.TokenList{Tokens: []api.Token{}, MissingNodes: s.opts.TokenUse.Sync(r.Context())}
-	for _, t := range s.opts.Store.Tokens() {
-		if t.IsSession() || !r.caller.managesToken(t) {
+func (a *AccessAPI) listTokens(w *Response, r *Request) error {
+	out := api.TokenList{Tokens: []api.Token{}, MissingNodes: a.TokenUse.Sync(r.Context())}
+	for _, t := range a.Store.Tokens() {
+		if t.IsSession() || !managesToken(r.Caller, t) {
 			continue
 		}
 		it := describeToken(t)
-		if used, ok := s.opts.TokenUse.Get(t.ID); ok {
+		if used, ok := a.TokenUse.Get(t.ID); ok {
 			it.LastUsedAt = &used
 		}
 		out.Tokens = append(out.Tokens, it)
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // Maximum lengths in bytes of a token's name and note.
@@ -55,11 +55,11 @@ const (
 
 func validateTokenRequest(in *api.TokenRequest, now time.Time) error {
 	if len(in.Scopes) == 0 {
-		return api.NewProblem(api.KindInvalid, "scopes: want at least one of %s", api.OneOf(toStrings(api.Scopes))).At("scopes", "")
+		return api.NewProblem(api.KindInvalid, "scopes: want at least one of %s", api.OneOf(ToStrings(api.Scopes))).At("scopes", "")
 	}
 	for i, v := range in.Scopes {
 		if !slices.Contains(api.Scopes, api.Scope(v)) {
-			return api.NewProblem(api.KindInvalid, "scopes: %q is not one of %s", api.Clip(v), api.OneOf(toStrings(api.Scopes))).At("scopes", v)
+			return api.NewProblem(api.KindInvalid, "scopes: %q is not one of %s", api.Clip(v), api.OneOf(ToStrings(api.Scopes))).At("scopes", v)
 		}
 		if slices.Contains(in.Scopes[:i], v) {
 			return api.NewProblem(api.KindInvalid, "scopes: %q is there twice", v).At("scopes", v)
@@ -80,27 +80,27 @@ func validateTokenRequest(in *api.TokenRequest, now time.Time) error {
 	return nil
 }
 
-func (s *Server) createToken(w *response, r *request) error {
+func (a *AccessAPI) createToken(w *Response, r *Request) error {
 	var in api.TokenRequest
-	if err := r.decode(w, &in); err != nil {
+	if err := r.Decode(w, &in); err != nil {
 		return err
 	}
-	if in.Partner == nil && !r.caller.hasAnyScope(adminOnly) {
+	if in.Partner == nil && !r.Caller.Meets(Admin) {
 		p := api.NewProblem(api.KindForbidden, "a token that isn't bound to a partner can only be created with the scope %s", api.ScopeAdmin)
-		p.Scopes = toStrings(adminOnly)
+		p.Scopes = ToStrings(Admin.Scopes)
 		return p
 	}
 	if in.Partner != nil && in.Scopes == nil {
-		in.Scopes = toStrings(bindableScopes)
+		in.Scopes = ToStrings(bindableScopes)
 	}
-	if err := validateTokenRequest(&in, s.opts.Now()); err != nil {
+	if err := validateTokenRequest(&in, a.Router.Now()); err != nil {
 		return err
 	}
 	binding, err := readPostbackBinding(in.Postback)
 	if err != nil {
 		return err
 	}
-	links, err := s.readLinkBinding(r, &in)
+	links, err := a.readLinkBinding(r, &in)
 	if err != nil {
 		return err
 	}
@@ -112,78 +112,78 @@ func (s *Server) createToken(w *response, r *request) error {
 	if in.ExpiresAt != nil {
 		t.ExpiresAt = in.ExpiresAt.UTC()
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Store.CreateToken(ctx, t)
+	index, err := a.Store.CreateToken(ctx, t)
 	if err != nil {
 		return err
 	}
-	if stored, ok := s.opts.Store.TokenByID(t.ID); ok {
+	if stored, ok := a.Store.TokenByID(t.ID); ok {
 		t = stored // includes the creation time
 	}
 	out := describeToken(t)
 	out.Token = plaintext
-	w.raiseIndex(index)
-	return w.json(http.StatusCreated, out)
+	w.RaiseIndex(index)
+	return w.JSON(http.StatusCreated, out)
 }
 
-func (s *Server) deleteToken(w *response, r *request) error {
-	notFound := api.NewProblem(api.KindNotFound, "token %q not found", api.Clip(r.param)).At("id", r.param)
-	if t, _ := s.opts.Store.TokenByID(r.param); !r.caller.managesToken(t) {
+func (a *AccessAPI) deleteToken(w *Response, r *Request) error {
+	notFound := api.NewProblem(api.KindNotFound, "token %q not found", api.Clip(r.Param)).At("id", r.Param)
+	if t, _ := a.Store.TokenByID(r.Param); !managesToken(r.Caller, t) {
 		return notFound
 	}
-	ctx, cancel := r.writeContext()
+	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := s.opts.Store.DeleteToken(ctx, r.param)
+	index, err := a.Store.DeleteToken(ctx, r.Param)
 	if errors.Is(err, raftstore.ErrNotFound) {
 		return notFound
 	}
 	if err != nil {
 		return err
 	}
-	return w.noContent(index)
+	return w.NoContent(index)
 }
 
-func (s *Server) listSessions(w *response, r *request) error {
-	s.opts.TokenUse.Sync(r.Context())
+func (a *AccessAPI) listSessions(w *Response, r *Request) error {
+	a.TokenUse.Sync(r.Context())
 	out := api.SessionList{Sessions: []api.Session{}}
-	for _, v := range s.opts.Sessions.List(r.caller.owner) {
+	for _, v := range a.Sessions.List(r.Caller.Owner) {
 		if !v.IsLink {
-			out.Sessions = append(out.Sessions, api.Session{ID: v.ID, Device: v.Device, CreatedAt: v.Created, LastUsedAt: v.LastUsed, Current: v.ID == r.caller.sessionID})
+			out.Sessions = append(out.Sessions, api.Session{ID: v.ID, Device: v.Device, CreatedAt: v.Created, LastUsedAt: v.LastUsed, Current: v.ID == r.Caller.SessionID})
 		}
 	}
-	return w.json(http.StatusOK, out)
+	return w.JSON(http.StatusOK, out)
 }
 
 // endSessions ends the caller's session that the path names. Without one, it ends the caller's other sessions and
 // unused links.
-func (s *Server) endSessions(w *response, r *request) error {
-	s.syncWithLeader(r.Context()) // Without a leader, the sessions that this node knows can still be ended.
+func (a *AccessAPI) endSessions(w *Response, r *Request) error {
+	a.Router.SyncWithLeader(r.Context()) // Without a leader, the sessions that this node knows can still be ended.
 	var ids []string
-	for _, v := range s.opts.Sessions.List(r.caller.owner) {
-		if v.ID == r.param || r.param == "" && v.ID != r.caller.sessionID {
+	for _, v := range a.Sessions.List(r.Caller.Owner) {
+		if v.ID == r.Param || r.Param == "" && v.ID != r.Caller.SessionID {
 			ids = append(ids, v.ID)
 		}
 	}
-	if len(ids) == 0 && r.param != "" {
-		return api.NewProblem(api.KindNotFound, "you have no session %q", api.Clip(r.param)).At("id", r.param)
+	if len(ids) == 0 && r.Param != "" {
+		return api.NewProblem(api.KindNotFound, "you have no session %q", api.Clip(r.Param)).At("id", r.Param)
 	}
-	s.opts.Sessions.End(r.Context(), ids...)
-	return w.empty(http.StatusNoContent)
+	a.Sessions.End(r.Context(), ids...)
+	return w.Empty(http.StatusNoContent)
 }
 
-func (s *Server) createSignInLink(w *response, r *request) error {
-	if r.caller.session != nil {
+func (a *AccessAPI) createSignInLink(w *Response, r *Request) error {
+	if r.Caller.Session != nil {
 		return api.NewProblem(api.KindForbidden, "you use single sign-on, so sign in with it on the other device too")
 	}
-	token, expires, index, err := s.opts.Sessions.NewLink(r.caller.owner)
+	token, expires, index, err := a.Sessions.NewLink(r.Caller.Owner)
 	if err != nil {
 		return err
 	}
 	out := api.SignInLink{Token: token, ExpiresAt: expires}
-	if settings, _ := s.opts.Store.SettingsWithRevision(); settings.PublicConsole {
+	if settings, _ := a.Store.SettingsWithRevision(); settings.PublicConsole {
 		out.URL = api.SignInURL(settings.ConsoleURL(), token)
 	}
-	w.raiseIndex(index)
-	return w.json(http.StatusCreated, out)
+	w.RaiseIndex(index)
+	return w.JSON(http.StatusCreated, out)
 }

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 
-	"turnout/admin/reporting"
 	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
@@ -18,7 +17,7 @@ import (
 type bindingRequest struct {
 	Tags      []string `json:"tags"`
 	Domains   []string `json:"domains"`
-	MaxPayout object   `json:"max_payout"` // maps currencies to decimal strings
+	MaxPayout Object   `json:"max_payout"` // maps currencies to decimal strings
 	Sources   []string `json:"sources"`
 }
 
@@ -32,7 +31,7 @@ func describeBinding(b *raftstore.PostbackBinding) *api.PostbackBinding {
 // readPostbackBinding parses and validates the "postback" member of a token request. It returns nil
 // if o is nil. Empty objects and lists are rejected, because they are almost certainly mistakes and
 // would leave the token unrestricted.
-func readPostbackBinding(o object) (*raftstore.PostbackBinding, error) {
+func readPostbackBinding(o Object) (*raftstore.PostbackBinding, error) {
 	if o == nil {
 		return nil, nil
 	}
@@ -40,7 +39,7 @@ func readPostbackBinding(o object) (*raftstore.PostbackBinding, error) {
 		return nil, api.NewProblem(api.KindInvalid, "postback: is empty; leave it out for a token without restrictions").At("postback", "{}")
 	}
 	var in bindingRequest
-	if err := o.decodeMember("postback", &in); err != nil {
+	if err := o.DecodeMember("postback", &in); err != nil {
 		return nil, err
 	}
 	sizes := map[string]int{"tags": len(in.Tags), "domains": len(in.Domains), "max_payout": len(in.MaxPayout), "sources": len(in.Sources)}
@@ -105,11 +104,11 @@ func parseBindingDomains(field string, names []string) (hosts []string, err erro
 
 // bindableScopes are the only scopes allowed for a token that is bound to certain links or to a
 // partner.
-var bindableScopes = []api.Scope{api.ScopeLinksRead, api.ScopeClicksRead, api.ScopeReportsRead}
+var bindableScopes = ReadAny.Scopes
 
 // readLinkBinding validates the tags, domains and partner of a token request. It returns nil if the
 // token is not restricted to certain links.
-func (s *Server) readLinkBinding(r *request, in *api.TokenRequest) (*raftstore.LinkBinding, error) {
+func (a *AccessAPI) readLinkBinding(r *Request, in *api.TokenRequest) (*raftstore.LinkBinding, error) {
 	field, boundTo := "", "links"
 	switch {
 	case in.Partner != nil:
@@ -127,11 +126,11 @@ func (s *Server) readLinkBinding(r *request, in *api.TokenRequest) (*raftstore.L
 			if api.Scope(v) == api.ScopePostback {
 				text += "; to restrict postbacks, create a separate token with the field postback"
 			}
-			return nil, api.NewProblem(api.KindInvalid, text, field, boundTo, api.OneOf(toStrings(bindableScopes)), v).At(field, "")
+			return nil, api.NewProblem(api.KindInvalid, text, field, boundTo, api.OneOf(ToStrings(bindableScopes)), v).At(field, "")
 		}
 	}
 	if in.Partner != nil {
-		return s.readPartnerBinding(r, in)
+		return a.readPartnerBinding(r, in)
 	}
 	for i, list := range [][]string{in.Tags, in.Domains} {
 		if field := []string{"tags", "domains"}[i]; list != nil && (len(list) == 0 || len(list) > raftstore.MaxBoundNames) {
@@ -148,14 +147,14 @@ func (s *Server) readLinkBinding(r *request, in *api.TokenRequest) (*raftstore.L
 }
 
 // readPartnerBinding is the part of readLinkBinding for a request that names a partner.
-func (s *Server) readPartnerBinding(r *request, in *api.TokenRequest) (*raftstore.LinkBinding, error) {
+func (a *AccessAPI) readPartnerBinding(r *Request, in *api.TokenRequest) (*raftstore.LinkBinding, error) {
 	name := *in.Partner
 	if in.Tags != nil || in.Domains != nil {
 		return nil, api.NewProblem(api.KindInvalid, "partner: can't be combined with tags or domains, because the partner's settings select the links").At("partner", name)
 	}
-	exists := func() bool { _, ok := s.opts.Partners.Partners()[name]; return ok }
+	exists := func() bool { _, ok := a.Partners.Partners()[name]; return ok }
 	// A new leader may not have applied the creation of the partner yet.
-	if !exists() && (!s.syncWithLeader(r.Context()) || !exists()) {
+	if !exists() && (!a.Router.SyncWithLeader(r.Context()) || !exists()) {
 		return nil, api.NewProblem(api.KindInvalid, "partner: there is no partner %q; want the name of an existing one", api.Clip(name)).At("partner", api.Clip(name))
 	}
 	return &raftstore.LinkBinding{Partner: name}, nil
@@ -163,12 +162,12 @@ func (s *Server) readPartnerBinding(r *request, in *api.TokenRequest) (*raftstor
 
 // authorizePartner returns a problem if route t is closed to tokens that are bound to a partner, or if
 // the partner of p has been removed.
-func (s *Server) authorizePartner(t *route, p principal) error {
-	if len(t.partnerScopes) == 0 {
+func (a *AccessAPI) authorizePartner(t *Route, p Caller) error {
+	if t.PartnerNeeds.IsZero() {
 		return api.NewProblem(api.KindForbidden, "the token is bound to a partner, and can only read that partner's links, clicks, reports, orders and statements")
 	}
-	if _, ok := s.opts.Partners.Partners()[p.partner()]; !ok {
-		return api.NewProblem(api.KindForbidden, "the token is bound to the partner %s, which has been removed", p.partner())
+	if _, ok := a.Partners.Partners()[p.Partner()]; !ok {
+		return api.NewProblem(api.KindForbidden, "the token is bound to the partner %s, which has been removed", p.Partner())
 	}
 	return nil
 }
@@ -200,35 +199,4 @@ func (in *bindingRequest) payouts(b *raftstore.PostbackBinding) error {
 
 func badBinding(field, format string, args ...any) error {
 	return api.NewProblem(api.KindInvalid, "postback."+field+": "+format, args...).At("postback."+field, "")
-}
-
-// visibleLink filters the result of a store lookup. If the caller's token does not allow access to
-// the link, visibleLink returns [raftstore.ErrNotFound], as if the link did not exist.
-func (r *request) visibleLink(l *link.Link, err error) (*link.Link, error) {
-	if err != nil {
-		return nil, err
-	}
-	if l = r.caller.binding.Filter(l); l == nil {
-		return nil, raftstore.ErrNotFound
-	}
-	return l, nil
-}
-
-// linkFilter returns a function that takes a link number and reports whether p may see that link
-// and its clicks.
-func (s *Server) linkFilter(p principal) func(number uint64) bool {
-	return func(number uint64) bool {
-		l, err := s.opts.Store.LinkByNumber(number)
-		return err == nil && p.binding.Allows(l)
-	}
-}
-
-// clicksFor returns the click log, restricted to the records that p may see.
-func (s *Server) clicksFor(p principal) Clicks {
-	if p.binding.Empty() {
-		return s.opts.Clicks
-	}
-	return s.opts.Clicks.Only(func() func([]byte) bool {
-		return reporting.RecordFilter(s.opts.Store, s.opts.Partners, s.opts.Conversions, p.binding)
-	})
 }

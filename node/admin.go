@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"log/slog"
 	"net/http"
 
@@ -9,28 +8,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"turnout/admin"
-	"turnout/admin/importer"
 	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/ship"
-	"turnout/node/clickids"
-	"turnout/node/gctuner"
-	"turnout/raftstore"
-	"turnout/raftstore/peer"
-	"turnout/raftstore/state/bans"
-	"turnout/raftstore/state/limits"
-	"turnout/raftstore/state/targets"
 	"turnout/redirect"
-	"turnout/sales/files/conversionfiles"
-	"turnout/sales/files/costfiles"
-	"turnout/sales/intake"
-	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
-	"turnout/sales/state/costs"
-	"turnout/sales/state/mappings"
-	"turnout/sales/state/partners"
-	"turnout/sales/state/statements"
-	"turnout/sales/state/stores"
 )
 
 // openAdmin creates the admin API server and connects it to the other components.
@@ -44,81 +26,11 @@ func (n *Node) openAdmin() (err error) {
 	if err != nil {
 		return err
 	}
-	n.admin = admin.New(admin.Options{
-		NodeID:   n.id,
-		Store:    n.store,
-		Mappings: mappings.Of(n.store),
-		Bans:     bans.Of(n.store),
-		Limits:   limits.Of(n.store),
-		Partners: partners.Of(n.store),
-		BrokenOf: targets.Of(n.store).BrokenOf,
-		Replace: func(ctx context.Context, o raftstore.ReplaceOptions) (importer.Replacement, error) {
-			return n.store.Replace(ctx, o)
-		},
-		Clicks:    clickReader{log: n.clicks},
-		Sinks:     sinkController{n},
-		Stats:     n.stats.DB.Link,
-		Reports:   n.reports,
-		Datasets:  adminDatasets{n.copies},
-		Ledger:    n.ledger,
-		Archives:  archives{n},
-		Explainer: explainer{n},
-		Postbacks: n.postbackLog,
-
-		RecentClicks: n.stats.DB.Recent,
-		Stores:       stores.Of(n.store),
-		StoreEvents:  n.storeEvents,
-
-		Conversions: conversions.Of(n.store),
-		Postings:    conversions.Of(n.store),
-		Costs:       costs.Of(n.store).Costs,
-		Earnings:    costs.Of(n.store).Earnings().Costs,
-		Statements:  statements.Of(n.store),
-		Networks:    intake.Networks(),
-		BookByHand:  n.postbackHandler.BookByHand,
-
-		ImportConversions: conversionfiles.NewImporter(n.postbackHandler, n.store, conversions.Of(n.store)).Import,
-		ImportCosts:       costfiles.NewImporter(n.store, costs.Of(n.store), costs.Of(n.store).Earnings(), n.origins).Import,
-		ImportFields: map[string]func(string) (string, error){
-			salesapi.MappingOfConversions: conversionfiles.FieldName, salesapi.MappingOfCosts: costfiles.FieldName, salesapi.MappingOfEarnings: costfiles.EarningsFieldName,
-		},
-
-		TryPartner: func(ctx context.Context, p partners.Partner) salesapi.PartnerTestResult {
-			return salesapi.PartnerTestResult(n.partners.Try(ctx, p))
-		},
-		Erasures:    n.erasure,
-		ReadClickID: clickids.Reader{Store: n.store}.Read,
-		Cluster:     n.clusterStatus,
-		Alerts:      n.alerts,
-		Forward:     n.network.Forward,
-		Join: func(ctx context.Context, j api.JoinRequest) (api.JoinResult, error) {
-			return n.joinWhileRunning(ctx, j, joinDialTimeout)
-		},
-		NewJoinToken: func() (string, raftstore.JoinToken, error) { return peer.NewJoinToken(n.identity.CAHash()) },
-		RotateCA:     n.network.RotateCA,
-
-		Certificates:     n.acme.List,
-		RenewCertificate: n.acme.Renew,
-		CheckOrder:       n.acme.CheckOrder,
-		EncryptSecrets:   n.prepareSettings,
-		EncryptSecret:    n.secrets.EncryptSecret,
-		DecryptSecret:    n.secrets.DecryptSecret,
-
-		Metrics:       metricsHandler(registry, n.logger),
-		Ready:         n.checkReady,
-		SpareMemory:   gctuner.AvailableMemory,
-		MissingFields: n.missingGeoFields,
-		GeoIP:         n.geoip,
-		AdminTokens:   n.adminTokens,
-		TokenUse:      n.tokenUse,
-		Sessions:      n.sessions,
-		SSO:           n.newSSO(),
-		SpoolDir:      n.dir.Path,
-		Demo:          n.isDemo(),
-		Now:           n.options.DemoClock,
-		Logger:        n.logger.With("component", "admin"),
-	})
-	n.traffic.Stats = n.admin
+	o := n.adminOptions(metricsHandler(registry, n.logger))
+	if n.admin, err = admin.New(o); err != nil {
+		return err
+	}
+	n.traffic.Stats = o.Clicks
 	n.publicSite.Handler = n.admin.ServePublic
 	return registry.Register(n.admin)
 }

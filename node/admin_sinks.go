@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"turnout/admin"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/ship"
 	"turnout/raftstore"
@@ -72,9 +73,9 @@ func (s sinkController) forget(name string) (clicklog.SinkStatus, error) {
 	i := slices.IndexFunc(all, func(st clicklog.SinkStatus) bool { return st.Name == name })
 	switch {
 	case i < 0:
-		return clicklog.SinkStatus{}, admin.ErrUnknownSink
+		return clicklog.SinkStatus{}, api.ErrUnknownSink
 	case all[i].State != ship.Detached:
-		return clicklog.SinkStatus{}, fmt.Errorf("%w: sink %s is configured; start the node without it first", admin.ErrSinkState, name)
+		return clicklog.SinkStatus{}, fmt.Errorf("%w: sink %s is configured; start the node without it first", api.ErrSinkState, name)
 	}
 	return all[i], ship.Forget(s.node.dir.File("clicks"), name)
 }
@@ -91,16 +92,16 @@ func (s sinkController) control(name string, fn func(*ship.Shipper) error) error
 			return fmt.Errorf("%w: %w", raftstore.ErrOutcomeUnknown, err)
 		}
 		if errors.Is(err, ship.ErrRange) || errors.Is(err, ship.ErrPaused) || errors.Is(err, ship.ErrStopped) {
-			return fmt.Errorf("%w: %w", admin.ErrSinkState, err)
+			return fmt.Errorf("%w: %w", api.ErrSinkState, err)
 		}
 		return err
 	}
 	for _, st := range s.Sinks() {
 		if st.Name == name {
-			return fmt.Errorf("%w: sink %s is detached: name it with --sink to ship to it", admin.ErrSinkState, name)
+			return fmt.Errorf("%w: sink %s is detached: name it with --sink to ship to it", api.ErrSinkState, name)
 		}
 	}
-	return admin.ErrUnknownSink
+	return api.ErrUnknownSink
 }
 
 // awaitDiskWrite calls write in a new goroutine and waits until it returns. If ctx is done first,

@@ -132,7 +132,7 @@ type Node struct {
 	alerts  *alerts.Monitor
 	traffic *traffic.Detector
 
-	admin             *admin.Server
+	admin             *admin.Router
 	adminCertificates *redirect.Certificates // nil without --admin-cert
 
 	reloadables []reloadable  // certificate files, geo databases and admin tokens

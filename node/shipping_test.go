@@ -234,8 +234,8 @@ func TestRedriveReportsRemaining(t *testing.T) {
 		if err := errors.Join(s.Stop(t.Context()), <-ran); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := (sinkController{n}).Redrive(t.Context(), "x"); !errors.Is(err, admin.ErrSinkState) {
-			t.Errorf("got %+v, %v of a sink that is stopped, want %v", got, err, admin.ErrSinkState)
+		if got, err := (sinkController{n}).Redrive(t.Context(), "x"); !errors.Is(err, api.ErrSinkState) {
+			t.Errorf("got %+v, %v of a sink that is stopped, want %v", got, err, api.ErrSinkState)
 		}
 	})
 }

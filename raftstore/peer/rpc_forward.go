@@ -2,12 +2,8 @@ package peer
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
-	"strings"
 
 	"turnout/raftstore"
 )
@@ -46,30 +42,13 @@ func (n *Network) Forward(ctx context.Context, to raftstore.Member, r *http.Requ
 }
 
 // serveForwarded passes a forwarded request to the admin API. The forwarding member is trusted to
-// have authenticated the user. To prevent privilege escalation, however, a replica may not forward
-// requests that change tokens, click keys or membership, or that restore a backup.
+// have authenticated the user. Each route of the API says whether that member may be a replica.
 func (n *Network) serveForwarded(w http.ResponseWriter, r *http.Request, admin http.Handler) {
 	from := caller(r)
 	n.metrics.forwarded.WithLabelValues("in").Inc()
-	m, ok := n.store().Member(from.node)
-	if (!ok || m.Role != raftstore.Voter) && changesPermissions(r) {
-		w.Header().Set("Content-Type", "application/problem+json")
-		w.WriteHeader(http.StatusForbidden)
-		_ = json.NewEncoder(w).Encode(map[string]any{ // the client detects a truncated response
-			"type": "urn:turnout:problem:forbidden", "title": "The node may not do this", "status": http.StatusForbidden,
-			"detail": fmt.Sprintf("%s %s changes permissions, and node %q is a replica: make the call on a voter", r.Method, r.URL.Path, from.node),
-		})
-		return
-	}
 	r.Header.Set(forwardedHeader, from.node)
 	admin.ServeHTTP(w, r)
 }
 
-// changesPermissions reports whether r could grant rights that remain after the forwarding node has
-// been removed from the cluster.
-func changesPermissions(r *http.Request) bool {
-	prefixes := []string{"/v1/tokens", "/v1/sign-in-links", "/v1/cluster", "/v1/restore", "/v1/click-keys"}
-	return !readOnly(r) && slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(r.URL.Path, prefix) })
-}
 
 func readOnly(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }

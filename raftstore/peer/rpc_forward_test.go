@@ -236,48 +236,6 @@ func TestForwardExpectsContinue(t *testing.T) {
 	}
 }
 
-// A replica can forward changes to links, but not changes to permissions.
-func TestReplicaCannotChangePermissions(t *testing.T) {
-	var reached atomic.Int64
-	admin := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { reached.Add(1) })
-	a := newCluster(t, newFakeCluster(), "a", admin)
-	b := a.addNode(t, "b", nil)
-	call := func(method, uri string) int {
-		t.Helper()
-		resp, err := b.Forward(t.Context(), a.member(), adminRequest(method, uri, nil))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		if text := must(io.ReadAll(resp.Body)); resp.StatusCode == http.StatusForbidden && !bytes.Contains(text, []byte("make the call on a voter")) {
-			t.Errorf("%s %s: %s", method, uri, text)
-		}
-		return resp.StatusCode
-	}
-	rights := [][2]string{
-		{"POST", "/v1/tokens"}, {"DELETE", "/v1/tokens/x"}, {"POST", "/v1/cluster/join-tokens"}, {"POST", "/v1/cluster/nodes/b/promote"},
-		{"DELETE", "/v1/cluster/nodes/a"}, {"POST", "/v1/%74okens"}, {"POST", "/v1/restore"},
-	}
-	for _, c := range rights {
-		if got := call(c[0], c[1]); got != http.StatusForbidden {
-			t.Errorf("%s %s of a replica: %d", c[0], c[1], got)
-		}
-	}
-	if reached.Load() != 0 {
-		t.Errorf("%d calls came through", reached.Load())
-	}
-	for _, c := range [][2]string{{"GET", "/v1/cluster"}, {"PUT", "/v1/links/tokens"}, {"GET", "/v1/tokens"}} {
-		if got := call(c[0], c[1]); got != http.StatusOK {
-			t.Errorf("%s %s of a replica: %d", c[0], c[1], got)
-		}
-	}
-	a.promote(t, b)
-	for _, c := range rights {
-		if got := call(c[0], c[1]); got != http.StatusOK {
-			t.Errorf("%s %s of a voter: %d", c[0], c[1], got)
-		}
-	}
-}
 
 // Only paths under /v1/ reach the admin handler.
 func TestOnlyAPIPathsAreForwarded(t *testing.T) {

@@ -1,15 +1,10 @@
 package admin
 
 import (
-	"net/http"
-	"net/http/pprof"
 	"strconv"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"turnout/api"
-	"turnout/internal/units"
 )
 
 // metrics holds the server's Prometheus metrics. They are labeled by route pattern, not by path,
@@ -55,71 +50,24 @@ func (m *metrics) observe(route string, status int, took time.Duration) {
 }
 
 // Describe implements [prometheus.Collector].
-func (s *Server) Describe(ch chan<- *prometheus.Desc) {
-	s.metrics.requests.Describe(ch)
-	s.metrics.duration.Describe(ch)
-	s.metrics.authFailures.Describe(ch)
-	s.metrics.forwarded.Describe(ch)
-	s.metrics.propagation.Describe(ch)
+func (rt *Router) Describe(ch chan<- *prometheus.Desc) {
+	rt.metrics.requests.Describe(ch)
+	rt.metrics.duration.Describe(ch)
+	rt.metrics.authFailures.Describe(ch)
+	rt.metrics.forwarded.Describe(ch)
+	rt.metrics.propagation.Describe(ch)
 }
 
 // Collect implements [prometheus.Collector].
-func (s *Server) Collect(ch chan<- prometheus.Metric) {
-	s.metrics.requests.Collect(ch)
-	s.metrics.duration.Collect(ch)
-	s.metrics.authFailures.Collect(ch)
-	s.metrics.forwarded.Collect(ch)
-	s.metrics.propagation.Collect(ch)
+func (rt *Router) Collect(ch chan<- prometheus.Metric) {
+	rt.metrics.requests.Collect(ch)
+	rt.metrics.duration.Collect(ch)
+	rt.metrics.authFailures.Collect(ch)
+	rt.metrics.forwarded.Collect(ch)
+	rt.metrics.propagation.Collect(ch)
 }
 
-// serveMetrics serves the metrics of the whole node.
-func (s *Server) serveMetrics(w *response, r *request) error {
-	s.opts.Metrics.ServeHTTP(w, r.Request)
-	return nil
-}
-
-// A healthStatus is the body of a successful health check.
-type healthStatus struct {
-	Status string `json:"status"`
-}
-
-func (s *Server) livez(w *response, _ *request) error {
-	return w.json(http.StatusOK, healthStatus{"alive"})
-}
-
-func (s *Server) readyz(w *response, r *request) error {
-	var maxStale time.Duration
-	if v := r.query.Get("max_stale"); v != "" {
-		var err error
-		if maxStale, err = units.ParseDuration(v); err != nil || maxStale <= 0 {
-			return api.NewProblem(api.KindBadParameter, "max_stale: want a duration like 30s").At("max_stale", v)
-		}
-	}
-	if err := s.opts.Ready(maxStale); err != nil {
-		return api.NewProblem(api.KindNotReady, "%s", err)
-	}
-	return w.json(http.StatusOK, healthStatus{"ready"})
-}
-
-func (s *Server) profileIndex(w *response, r *request) error {
-	pprof.Index(w, r.Request)
-	return nil
-}
-
-// profile serves one pprof profile. It omits cmdline, because the command line may contain
-// credentials.
-func (s *Server) profile(w *response, r *request) error {
-	switch r.param {
-	case "profile":
-		pprof.Profile(w, r.Request)
-	case "trace":
-		pprof.Trace(w, r.Request)
-	case "symbol":
-		pprof.Symbol(w, r.Request)
-	case "allocs", "block", "goroutine", "heap", "mutex", "threadcreate":
-		pprof.Handler(r.param).ServeHTTP(w, r.Request)
-	default:
-		return api.NewProblem(api.KindNotFound, "there is no profile %q", api.Clip(r.param)).At("profile", r.param)
-	}
-	return nil
+// CountAuthFailure counts a request that was refused for the given reason.
+func (rt *Router) CountAuthFailure(reason string) {
+	rt.metrics.authFailures.WithLabelValues(reason).Inc()
 }

@@ -1,0 +1,255 @@
+package admin
+
+import (
+	"context"
+
+	"turnout/admin/reporting"
+	"turnout/api"
+	"turnout/internal/sheet"
+	"turnout/sales/salesapi"
+)
+
+// SalesAPI serves conversions, stores, postbacks, costs, earnings and mappings.
+type SalesAPI struct {
+	Router      *Router
+	Store       SalesStore
+	Partners    reporting.Partners
+	Conversions Conversions
+	Intake      Intake
+	Postbacks   Postbacks
+	Networks    []salesapi.Network // the networks whose postback macros are known
+	ClickIDs    SalesClickIDs
+	Log         SalesLog
+
+	Stores      Stores
+	StoreEvents StoreEvents
+	Secrets     Secrets
+
+	Mappings        Mappings
+	ConversionFiles ConversionFiles
+	CostFiles       CostFiles
+}
+
+// SalesStore is the subset of [raftstore.Store] that this package uses; the methods are documented there.
+type SalesStore interface {
+	reporting.Store
+	AppliedIndex() uint64
+	Linearize(ctx context.Context) error
+}
+
+// Intake books conversions.
+type Intake interface {
+	// BookByHand books a conversion or a correction that a person has entered.
+	BookByHand(ctx context.Context, c salesapi.ManualConversion) error
+}
+
+// SalesClickIDs reads click IDs.
+type SalesClickIDs interface {
+	Read(text string) (id api.ClickID, why string, ok bool)
+}
+
+// SalesLog is this node's click log.
+type SalesLog interface {
+	// Last returns the offset of the newest readable record, or 0 if there is none.
+	Last() uint64
+}
+
+// Secrets protects the secrets of partners and stores.
+type Secrets interface {
+	EncryptSecret(ctx context.Context, secret string) (string, error)
+	DecryptSecret(encrypted string) (string, error)
+}
+
+// ConversionFiles imports files from affiliate networks.
+type ConversionFiles interface {
+	// Import records the conversions in a file, and counts its rows in n. After an error, some rows may
+	// already have been recorded.
+	Import(ctx context.Context, file sheet.Source, o salesapi.ConversionTableOptions, n *salesapi.TableImportResult) error
+}
+
+// CostFiles imports files of amounts by day.
+type CostFiles interface {
+	// Import is like [ConversionFiles.Import], for costs or earnings.
+	Import(ctx context.Context, file sheet.Source, o salesapi.CostTableOptions, n *salesapi.CostImportResult) error
+}
+
+// Routes returns the routes of this package. They must agree with openapi.yaml.
+func (a *SalesAPI) Routes() []Route {
+	return []Route{{
+		Pattern: "GET /v1/mappings",
+		Needs:   Manage,
+		Reach:   PublicConsole,
+		Read:    true,
+		Handle:  a.listMappings,
+	}, {
+		Pattern: "GET /v1/mappings/{name}",
+		Needs:   Manage,
+		Reach:   PublicConsole,
+		Read:    true,
+		Handle:  a.getMapping,
+	}, {
+		Pattern:    "PUT /v1/mappings/{name}",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Body:       JSON(MiB),
+		Handle:     a.putMapping,
+	}, {
+		Pattern:    "DELETE /v1/mappings/{name}",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Handle:     a.deleteMapping,
+	}, {
+		Pattern:    "POST /v1/import/conversions",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Body:       WholeUpload,
+		Params:     conversionImportParams,
+		Repeatable: repeatableTableParams,
+		Handle:     a.importConversions,
+	}, {
+		Pattern:    "POST /v1/import/costs",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Body:       WholeUpload,
+		Params:     costImportParams,
+		Repeatable: repeatableTableParams,
+		Handle:     a.importCosts,
+	}, {
+		Pattern:    "POST /v1/import/earnings",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Body:       WholeUpload,
+		Params:     earningImportParams,
+		Repeatable: repeatableTableParams,
+		Handle:     a.importEarnings,
+	}, {
+		Pattern:      "GET /v1/conversions",
+		Needs:        ReadClicks,
+		Bound:        true,
+		PartnerNeeds: ReadReports,
+		Reach:        PartnerPage,
+		Read:         true,
+		Params:       conversionParams,
+		Handle:       a.listConversions,
+	}, {
+		Pattern:    "POST /v1/conversions",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Linearize:  true,
+		Body:       JSON(MiB),
+		Handle:     a.addConversion,
+	}, {
+		Pattern:      "GET /v1/conversions/{click_id}",
+		Needs:        ReadClicks,
+		Bound:        true,
+		PartnerNeeds: ReadReports,
+		Reach:        PartnerPage,
+		Read:         true,
+		Params:       []string{"txid"},
+		Handle:       a.getConversion,
+	}, {
+		Pattern:    "PATCH /v1/conversions/{click_id}",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Linearize:  true,
+		Body:       JSON(MiB),
+		Params:     []string{"txid"},
+		Handle:     a.correctConversion,
+	}, {
+		Pattern:    "POST /v1/conversions/{click_id}/review",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Linearize:  true,
+		Body:       JSON(MiB),
+		Params:     []string{"txid"},
+		Handle:     a.reviewConversion,
+	}, {
+		Pattern:    "POST /v1/conversions/{click_id}/credit",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Linearize:  true,
+		Body:       JSON(MiB),
+		Params:     []string{"txid"},
+		Handle:     a.creditConversion,
+	}, {
+		Pattern: "GET /v1/stores",
+		Needs:   Manage,
+		Reach:   PublicConsole,
+		Handle:  a.listStores,
+	}, {
+		Pattern: "GET /v1/stores/{name}",
+		Needs:   Manage,
+		Reach:   PublicConsole,
+		Read:    true,
+		Handle:  a.getStore,
+	}, {
+		Pattern:    "PUT /v1/stores/{name}",
+		Needs:      Admin,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Wait:       true,
+		Body:       JSON(MiB),
+		Handle:     a.putStore,
+	}, {
+		Pattern:    "DELETE /v1/stores/{name}",
+		Needs:      Admin,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Wait:       true,
+		Handle:     a.deleteStore,
+	}, {
+		Pattern: "GET /v1/stores/{name}/events",
+		Needs:   Manage,
+		Reach:   PublicConsole,
+		Params:  []string{"outcome", "order", "limit"},
+		Handle:  a.listStoreEvents,
+	}, {
+		Pattern:    "POST /v1/stores/{name}/credit",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Runs:       OnLeader,
+		ViaReplica: true,
+		Linearize:  true,
+		Body:       JSON(MiB),
+		Handle:     a.creditOrder,
+	}, {
+		Pattern: "GET /v1/networks",
+		Needs:   Admin,
+		Reach:   PublicConsole,
+		Handle:  a.listNetworks,
+	}, {
+		Pattern: "GET /v1/postbacks",
+		Needs:   ReadClicks,
+		Bound:   true,
+		Reach:   PublicConsole,
+		Params:  []string{"result", "click_id", "since", "limit", "node"},
+		Handle:  a.listPostbacks,
+	}, {
+		Pattern:    "POST /v1/postbacks/{id}/retry",
+		Needs:      Manage,
+		Reach:      PublicConsole,
+		Owner:      postbackNode,
+		ViaReplica: true,
+		Handle:     a.retryPostback,
+	}}
+}
