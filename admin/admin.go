@@ -3,6 +3,17 @@ package admin
 import (
 	_ "embed"
 	"slices"
+
+	"turnout/admin/access"
+	"turnout/admin/clicks"
+	"turnout/admin/cluster"
+	"turnout/admin/console"
+	"turnout/admin/history"
+	"turnout/admin/links"
+	"turnout/admin/partners"
+	"turnout/admin/route"
+	"turnout/admin/sales"
+	"turnout/admin/settings"
 )
 
 //go:embed openapi.yaml
@@ -11,22 +22,22 @@ var openapiYAML []byte
 // Options has the router's options and the areas of the API. [New] connects the areas to the router and to each
 // other; the caller sets their other fields.
 type Options struct {
-	Router RouterOptions
+	Router route.Options
 
-	Access   *AccessAPI
-	Links    *LinksAPI
-	History  *HistoryAPI
-	Clicks   *ClicksAPI
-	Sales    *SalesAPI
-	Partners *PartnersAPI
-	Settings *SettingsAPI
-	Cluster  *ClusterAPI
-	Console  *ConsoleAPI
+	Access   *access.API
+	Links    *links.API
+	History  *history.API
+	Clicks   *clicks.API
+	Sales    *sales.API
+	Partners *partners.API
+	Settings *settings.API
+	Cluster  *cluster.API
+	Console  *console.API
 }
 
 // New returns a router on which all areas are mounted.
-func New(o Options) (*Router, error) {
-	router := NewRouter(o.Router)
+func New(o Options) (*route.Router, error) {
+	router := route.New(o.Router)
 	o.Access.Router = router
 	o.Links.Router = router
 	o.History.Router = router
@@ -41,7 +52,7 @@ func New(o Options) (*Router, error) {
 }
 
 // routes returns the routes of all areas.
-func (o *Options) routes() []Route {
+func (o *Options) routes() []route.Route {
 	return slices.Concat(
 		o.Access.Routes(),
 		o.Links.Routes(),

@@ -10,9 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"turnout/admin"
+	"time"
+	"turnout/admin/clicks"
+
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )
@@ -89,10 +90,10 @@ func TestClicksOfMissingNodes(t *testing.T) {
 	c.do("a", call{method: "GET", path: "/v1/clicks?node=b"}).wantRetry(t, "no-answer")
 	for _, fails := range []string{"a", "c"} {
 		c := newFakeCluster(t, "a", "b", "c")
-		clicks := c.nodes[fails].clicks
-		clicks.fail = errors.New("disk on fire")
+		log := c.nodes[fails].clicks
+		log.fail = errors.New("disk on fire")
 		if fails == "c" { // long enough that the response starts before the error
-			clicks.pad(admin.MaxLineSize - 100)
+			log.pad(clicks.MaxLineSize - 100)
 		}
 		req := c.nodes["a"].request(t.Context(), call{method: "GET", path: "/v1/clicks?node=all", token: rootOf("a")})
 		res, err := c.nodes["a"].client.Do(req)

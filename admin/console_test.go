@@ -64,7 +64,7 @@ func TestConsoleStaysSmall(t *testing.T) {
 	var compressed bytes.Buffer
 	files, w := os.DirFS("console"), gzip.NewWriter(nil)
 	err := fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
+		if err != nil || d.IsDir() || strings.HasSuffix(name, ".go") {
 			return err
 		}
 		b, readErr := fs.ReadFile(files, name)

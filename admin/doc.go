@@ -2,47 +2,22 @@
 // monitor a cluster. It also serves the web console. The API is specified in openapi.yaml, and the
 // tests validate the responses against that file.
 //
-// The server has its own listener and limits, so it stays responsive when visitors overload the
-// node. Each entry of the table in routes.go maps a method and a pattern to the required scopes and
-// a handler. Handlers return errors, which ToProblem converts to RFC 9457 problem responses.
+// This package only mounts the areas of the API on one router. Each area is a package with a struct
+// API, which has the area's dependencies, and a table of routes in api.go:
 //
-// The request and response types are in package api. Package importer applies link files, package
-// reporting merges the nodes' reports, and package linkfile reads and writes the file formats.
+//	access     tokens, sessions and single sign-on; who the caller is
+//	links      links, tags, bulk edits, explanations, imports and exports
+//	history    changes and undo
+//	clicks     clicks, stats, reports, bans, erasures and sinks
+//	sales      conversions, stores, postbacks, costs, earnings and mappings
+//	partners   partners, statements and payouts
+//	settings   settings, domains, certificates and the country database
+//	cluster    members, backups, alerts, metrics and health checks
+//	console    the console, the partner page and the API reference
 //
-// # Files
-//
-//	server.go, router.go, routes.go   the server, and the steps that all requests share
-//	request*.go, response.go          parameters, bodies and responses
-//	precondition.go, errors.go        If-Match and If-None-Match; errors as problems
-//	auth*.go, tokens*.go              authentication, scopes and token bindings
-//	forward*.go, fanout.go            requests that one other node, or every node, serves
-//	propagation.go                    waiting until all nodes have applied a write
-//	import*.go, export.go, backup.go  uploads and downloads
-//	spool.go                          temporary files for uploads and downloads
-//	options.go                        what the server needs from the rest of the node
-//
-// The other files hold the handlers of one resource each, such as links*.go and partners.go.
-//
-// # Paths
-//
-// A slug can be almost any text, so paths are matched exactly as they were sent: "//" and ".." are
-// not cleaned, and no request is redirected. The rest of the path after /v1/links/ is the slug,
-// percent-encoded once. Its slashes may be literal or %2F. The slug of the root path, "/", is %2F.
-//
-// # Forwarding
-//
-// A route specifies which node serves it: the receiving node, the leader, or a node named in the
-// request. A request for another node is sent over the cluster port to that node's [Server.Peer].
-//
-//	client ─ ServeHTTP ─ destination ─┬─ handle ─ Store        served locally
-//	                                  ├─ forward ─ roundTrip   write: buffer the response, catch up
-//	                                  │          └ relay       read: stream the response
-//	                                  └─ handle ─ FanOut       query all nodes, merge the results
-//	node ─── Peer ────── destination ─── handle ─ Store
-//
-// If a write could not be sent, nothing was changed, and the problem is no-leader or no-answer. If
-// the response was lost, or the receiving node does not apply the write in time, the problem is
-// outcome-unknown.
+// Package route has what all routes share, package linkfile reads and writes files of links, and the
+// request and response types are in the packages api and salesapi. The tests in this package send
+// requests to all areas together.
 //
 // # Invariants
 //
@@ -72,6 +47,6 @@
 //   - I10. A write that was forwarded to the leader is reported as successful only after the
 //     receiving node has applied it. The exception is the removal of the receiving node itself.
 //   - I11. A response that covers all nodes lists the nodes that are missing from it.
-//   - I12. A token that is bound to links can use only routes marked allowBound, and those routes
+//   - I12. A token that is bound to links can use only routes marked Bound, and those routes
 //     reveal nothing about other links. TestBoundTokens in package node checks every route.
 package admin

@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"turnout/admin"
+	"turnout/admin/links"
 	"turnout/raftstore/policy"
 	"turnout/redirect/explain"
 )
@@ -21,11 +21,11 @@ import (
 type fakeExplainer struct {
 	mu        sync.Mutex // guards the fields below
 	question  explain.Input
-	overrides admin.Overrides
+	overrides links.Overrides
 	fail      error
 }
 
-func (e *fakeExplainer) Explain(_ context.Context, q explain.Input, t admin.Overrides) (explain.Explanation, error) {
+func (e *fakeExplainer) Explain(_ context.Context, q explain.Input, t links.Overrides) (explain.Explanation, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.question, e.overrides = q, t
@@ -47,7 +47,7 @@ func (e *fakeExplainer) Explain(_ context.Context, q explain.Input, t admin.Over
 }
 
 // lastCall returns the arguments of the last call to Explain.
-func (e *fakeExplainer) lastCall() (explain.Input, admin.Overrides) {
+func (e *fakeExplainer) lastCall() (explain.Input, links.Overrides) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.question, e.overrides

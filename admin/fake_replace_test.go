@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/history"

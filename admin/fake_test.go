@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/clicks"
 	"turnout/api"
 	"turnout/clicklog"
 )
@@ -63,7 +63,7 @@ func (c *fakeClicks) pad(n int) {
 }
 
 // Only returns an empty log, because the fake's clicks have no links.
-func (c *fakeClicks) Only(func() func([]byte) bool) admin.Log { return newFakeClicks(0) }
+func (c *fakeClicks) Only(func() func([]byte) bool) clicks.Log { return newFakeClicks(0) }
 
 func (c *fakeClicks) Last() uint64 {
 	c.mu.Lock()
@@ -154,6 +154,6 @@ func (s *fakeSinks) Forget(_ context.Context, name string) (clicklog.SinkStatus,
 	at := time.Unix(1764000000, 0).UTC()
 	return clicklog.SinkStatus{Name: name, State: "detached", Acked: 3, LastError: "refused", LastErrorAt: &at}, s.call(name, "forget")
 }
-func (s *fakeSinks) Rewind(_ context.Context, name string, to admin.Position) error {
+func (s *fakeSinks) Rewind(_ context.Context, name string, to clicks.Position) error {
 	return s.call(name, fmt.Sprintf("rewind %d %s", to.Offset, to.Time.Format(time.RFC3339)))
 }

@@ -6,22 +6,22 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
-	"turnout/admin/reporting"
+	"turnout/admin/clicks"
+	"turnout/admin/clicks/reporting"
 	"turnout/api"
 )
 
 // A takenDataset is on node "a", which records its last gap between the calls of Locate and Use.
 type takenDataset struct {
-	admin.Datasets
-	local admin.LocalDataset
+	clicks.Datasets
+	local clicks.LocalDataset
 }
 
 func (d takenDataset) Locate(time.Time) []reporting.Dataset {
 	return []reporting.Dataset{{Name: "gone", Node: "gone", Sources: []string{"a"}, Gaps: d.local.Gaps[:1]}}
 }
 
-func (d takenDataset) Use(_ string, fn func(admin.LocalDataset) error) error { return fn(d.local) }
+func (d takenDataset) Use(_ string, fn func(clicks.LocalDataset) error) error { return fn(d.local) }
 
 func (takenDataset) Damaged(string) bool { return false }
 
@@ -33,7 +33,7 @@ func TestAGapThatIsRecordedDuringAQueryIsReported(t *testing.T) {
 		{Node: "gone", From: testTime.Add(-time.Hour), To: testTime},
 	}
 	c := newFakeClusterWith(t, func(o *options) {
-		o.Datasets = takenDataset{local: admin.LocalDataset{Stats: o.Stats, Gaps: gaps}}
+		o.Datasets = takenDataset{local: clicks.LocalDataset{Stats: o.Stats, Gaps: gaps}}
 	}, "a", "b")
 	c.nodes["a"].addLink("deal", "https://e.com/")
 	for node := range c.nodes {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
 	"turnout/api"
 	"turnout/internal/testwait"
 	"turnout/raftstore"

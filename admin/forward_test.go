@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/route"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )
@@ -330,7 +330,7 @@ func FuzzCaller(f *testing.F) {
 		f.Add(v)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		caller, ok := admin.ParseCaller(text)
+		caller, ok := route.ParseCaller(text)
 		if again := caller.String(); ok && again != text {
 			t.Errorf("%q is written as %q", text, again)
 		}

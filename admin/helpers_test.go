@@ -22,6 +22,7 @@ import (
 	"go.uber.org/goleak"
 
 	"turnout/admin"
+	"turnout/admin/route"
 	"turnout/admin/session"
 	"turnout/admin/sso"
 	"turnout/api"
@@ -61,7 +62,7 @@ type testServer struct {
 	limits *fakeLimits
 	node   *fakeNode
 	ready  error
-	server *admin.Router
+	server *route.Router
 	areas  admin.Options
 	base   string
 	spool  string

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
 )
 
 func TestHostileBodiesChangeNothing(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
 	"turnout/internal/testwait"
 	"turnout/raftstore"
 )

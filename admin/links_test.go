@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"turnout/admin"
+	"turnout/admin/route"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 )
@@ -225,7 +225,7 @@ func TestMergePatch(t *testing.T) {
 		{`{}`, `{"a":{"bb":{"ccc":null}}}`, `{"a":{"bb":{}}}`},
 	}
 	for _, tt := range tests {
-		got, err := admin.MergePatch([]byte(tt[0]), []byte(tt[1]))
+		got, err := route.MergePatch([]byte(tt[0]), []byte(tt[1]))
 		if err != nil || string(got) != tt[2] {
 			t.Errorf("%s patched with %s: got %s and %v, want %s", tt[0], tt[1], got, err, tt[2])
 		}

@@ -1639,7 +1639,7 @@ paths:
         if one fails after that, the response is truncated.
       parameters:
         - {name: after, in: query, description: 'Offset of the last record that you have read; absent means 0. Each node has its own offsets, so with `node=all`, this is a list such as `a:12,b:7`. An offset that the log hasn''t reached must be from another log, for example because the node was removed and joined again: 400, or with `node=all`, the node is missing', schema: {type: string, pattern: '^([0-9]+|[^:,]+:[0-9]+(,[^:,]+:[0-9]+)*)?$'}}
-        - {name: limit, in: query, description: Maximum number of records per node, schema: {type: integer, minimum: 1, maximum: 100000, default: 1000}}
+        - {name: limit, in: query, allowEmptyValue: true, description: Maximum number of records per node, schema: {type: integer, minimum: 1, maximum: 100000, default: 1000}}
         - {$ref: '#/components/parameters/node'}
       responses:
         '200': {$ref: '#/components/responses/Records'}

@@ -12,9 +12,19 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/importer"
-	"turnout/admin/reporting"
+	"turnout/admin/access"
+	"turnout/admin/clicks"
+	"turnout/admin/clicks/reporting"
+	"turnout/admin/cluster"
+	"turnout/admin/console"
+	"turnout/admin/history"
+	"turnout/admin/links"
+	"turnout/admin/links/importer"
+	partnersapi "turnout/admin/partners"
+	"turnout/admin/route"
+	"turnout/admin/sales"
 	"turnout/admin/session"
+	"turnout/admin/settings"
 	"turnout/admin/sso"
 	"turnout/api"
 	"turnout/clicklog/stats"
@@ -29,15 +39,15 @@ import (
 
 // A wholeStore has the methods of the store that any area uses.
 type wholeStore interface {
-	admin.Store
-	admin.AccessStore
-	admin.LinksStore
-	admin.HistoryStore
-	admin.ClicksStore
-	admin.SalesStore
-	admin.PartnersStore
-	admin.SettingsStore
-	admin.ClusterStore
+	route.Store
+	access.Store
+	links.Store
+	history.Store
+	clicks.Store
+	sales.Store
+	partnersapi.Store
+	settings.Store
+	cluster.Store
 }
 
 // options has each dependency of a test server once, so that a test can replace it for all areas. A nil function
@@ -49,30 +59,30 @@ type options struct {
 	Now      func() time.Time
 
 	Store    wholeStore
-	Mappings admin.Mappings
-	Bans     admin.Bans
+	Mappings sales.Mappings
+	Bans     clicks.Bans
 	Limits   interface {
-		admin.Limits
-		admin.Leases
+		links.Limits
+		route.Leases
 	}
-	Partners    admin.Partners
-	Clicks      admin.Log
-	Sinks       admin.Sinks
-	Alerts      admin.Alerts
+	Partners    partnersapi.Partners
+	Clicks      clicks.Log
+	Sinks       clicks.Sinks
+	Alerts      cluster.Alerts
 	Metrics     http.Handler
 	Reports     reporting.Engine
-	Datasets    admin.Datasets
-	Explainer   admin.Explainer
-	Postbacks   admin.Postbacks
-	Stores      admin.Stores
-	StoreEvents admin.StoreEvents
-	Conversions admin.Conversions
+	Datasets    clicks.Datasets
+	Explainer   links.Explainer
+	Postbacks   sales.Postbacks
+	Stores      sales.Stores
+	StoreEvents sales.StoreEvents
+	Conversions sales.Conversions
 	Postings    reporting.Ledger
-	Statements  admin.Statements
-	Erasures    admin.Erasures
-	GeoIP       admin.GeoIP
-	AdminTokens admin.AdminTokens
-	TokenUse    admin.TokenUse
+	Statements  partnersapi.Statements
+	Erasures    clicks.Erasures
+	GeoIP       settings.GeoIP
+	AdminTokens access.AdminTokens
+	TokenUse    access.TokenUse
 	Sessions    *session.Service
 	SSO         *sso.Service
 
@@ -216,7 +226,7 @@ func (d memberDatasets) Locate(time.Time) (list []reporting.Dataset) {
 	return list
 }
 
-func (memberDatasets) Use(name string, _ func(admin.LocalDataset) error) error {
+func (memberDatasets) Use(name string, _ func(clicks.LocalDataset) error) error {
 	return fmt.Errorf("this node has no copy of the clicks of %q", name)
 }
 
@@ -231,31 +241,31 @@ func (o *options) areas() admin.Options {
 		o.Datasets = memberDatasets{o.Store}
 	}
 	return admin.Options{
-		Router: admin.RouterOptions{NodeID: o.NodeID, Store: o.Store, Network: n, Leases: o.Limits, SpoolDir: o.SpoolDir, Logger: o.Logger, Now: o.Now},
-		Access: &admin.AccessAPI{
+		Router: route.Options{NodeID: o.NodeID, Store: o.Store, Network: n, Leases: o.Limits, SpoolDir: o.SpoolDir, Logger: o.Logger, Now: o.Now},
+		Access: &access.API{
 			Store: o.Store, Partners: o.Partners, Stores: o.Stores, AdminTokens: o.AdminTokens, TokenUse: o.TokenUse, Sessions: o.Sessions, SSO: o.SSO,
 		},
-		Links:   &admin.LinksAPI{Store: o.Store, Node: n, Partners: o.Partners, Limits: o.Limits, Targets: n, Explainer: o.Explainer},
-		History: &admin.HistoryAPI{Store: o.Store, Log: o.Clicks},
-		Clicks: &admin.ClicksAPI{
+		Links:   &links.API{Store: o.Store, Node: n, Partners: o.Partners, Limits: o.Limits, Targets: n, Explainer: o.Explainer},
+		History: &history.API{Store: o.Store, Log: o.Clicks},
+		Clicks: &clicks.API{
 			Store: o.Store, Node: n, Log: o.Clicks, Sinks: o.Sinks, Bans: o.Bans, Erasures: o.Erasures, ClickIDs: n,
 			Counts: n, Reports: o.Reports, Datasets: o.Datasets,
 			Partners: o.Partners, Conversions: o.Conversions, Postings: o.Postings, Costs: o.Costs, Earnings: o.Earnings,
 		},
-		Sales: &admin.SalesAPI{
+		Sales: &sales.API{
 			Store: o.Store, Partners: o.Partners, Conversions: o.Conversions, Intake: n, Postbacks: o.Postbacks, ClickIDs: n, Log: o.Clicks,
 			Stores: o.Stores, StoreEvents: o.StoreEvents, Secrets: n,
 			Mappings: o.Mappings, ConversionFiles: o.ImportConversions, CostFiles: o.ImportCosts,
 		},
-		Partners: &admin.PartnersAPI{Store: o.Store, Node: n, Partners: o.Partners, Statements: o.Statements, Conversions: o.Conversions, Secrets: n},
-		Settings: &admin.SettingsAPI{Store: o.Store, Node: n, Certificates: n, GeoIP: o.GeoIP, SSO: o.SSO},
-		Cluster:  &admin.ClusterAPI{Store: o.Store, Node: n, Alerts: o.Alerts, Metrics: o.Metrics, Datasets: n, Postbacks: n},
-		Console:  &admin.ConsoleAPI{},
+		Partners: &partnersapi.API{Store: o.Store, Node: n, Partners: o.Partners, Statements: o.Statements, Conversions: o.Conversions, Secrets: n},
+		Settings: &settings.API{Store: o.Store, Node: n, Certificates: n, GeoIP: o.GeoIP, SSO: o.SSO},
+		Cluster:  &cluster.API{Store: o.Store, Node: n, Alerts: o.Alerts, Metrics: o.Metrics, Datasets: n, Postbacks: n},
+		Console:  &console.API{},
 	}
 }
 
 // routeTable returns a router that has all routes, but can't serve them.
-var routeTable = sync.OnceValue(func() *admin.Router {
+var routeTable = sync.OnceValue(func() *route.Router {
 	router, err := admin.New((&options{Logger: slog.Default()}).areas())
 	if err != nil {
 		panic(err)
@@ -274,7 +284,7 @@ type routeInfo struct {
 func allRoutes() (list []routeInfo) {
 	for _, t := range routeTable().Routes() {
 		method, path, _ := strings.Cut(t.Pattern, " ")
-		list = append(list, routeInfo{method, path, t.Needs.Scopes, t.Needs.IsOpen(), t.Body != admin.Body{}, t.Parameters()})
+		list = append(list, routeInfo{method, path, t.Needs.Scopes, t.Needs.IsOpen(), t.Body != route.Body{}, t.Parameters()})
 	}
 	return list
 }
@@ -290,13 +300,13 @@ func findRoute(r *http.Request) (pattern, param string, err error) {
 }
 
 func servedByLeader(method, pattern string) bool {
-	return slices.ContainsFunc(routeTable().Routes(), func(t admin.Route) bool {
-		return t.Pattern == method+" "+pattern && t.Runs == admin.OnLeader
+	return slices.ContainsFunc(routeTable().Routes(), func(t route.Route) bool {
+		return t.Pattern == method+" "+pattern && t.Runs == route.OnLeader
 	})
 }
 
 // limitSpools limits spooled bodies to most bytes, and makes the router call free to get the free disk space.
-func limitSpools(router *admin.Router, most int64, free func() uint64) {
+func limitSpools(router *route.Router, most int64, free func() uint64) {
 	router.Spools.MaxBody = most
 	router.Spools.Space = func(string) (uint64, uint64, error) { return free(), 1 << 40, nil }
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
 	"turnout/internal/testwait"
 	_ "turnout/node/modules" // The store has the modules that a node has.
 	"turnout/raftstore"

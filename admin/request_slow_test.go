@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"turnout/admin"
+	"turnout/admin/route"
 )
 
 // The size limit also applies to a body of unknown length.
@@ -15,7 +15,7 @@ func TestChunkedBodyIsBounded(t *testing.T) {
 	a := newTestServer(t)
 	req := a.request(t.Context(), call{method: "PUT", path: "/v1/links/a"})
 	req.Body = http.NoBody
-	body := strings.NewReader(`{"note":"` + strings.Repeat("x", 2*admin.MiB))
+	body := strings.NewReader(`{"note":"` + strings.Repeat("x", 2*route.MiB))
 	req, err := http.NewRequestWithContext(t.Context(), "PUT", req.URL.String(), struct{ *strings.Reader }{body})
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
 
-	"turnout/admin"
+	"turnout/admin/route"
 )
 
 // badBodies are invalid links, with the problems that they cause.
@@ -59,7 +59,7 @@ var badBodies = []struct {
 	{"weights", `{"target":"https://e.com/","split":[{"target":"https://e.com/","weight":0},{"target":"https://e.com/","weight":0}]}`, 400, "invalid", "split", "no weight above 0"},
 	{"time zone", `{"target":"https://e.com/","rules":[{"when":{"hours":["09:00-17:00"],"tz":"Mars/Phobos"},"target":"https://e.com/"}]}`, 400, "invalid", "rules[0].when.tz", "IANA"},
 	{"fraud", `{"target":"https://e.com/","fraud":{"action":"reroute"}}`, 400, "invalid", "fraud.target", "reroute needs one"},
-	{"huge", `{"target":"https://e.com/","note":"` + strings.Repeat("x", admin.MiB) + `"}`, 413, "too-large", "", "1048576"},
+	{"huge", `{"target":"https://e.com/","note":"` + strings.Repeat("x", route.MiB) + `"}`, 413, "too-large", "", "1048576"},
 }
 
 // Bodies with a byte order mark or in UTF-16, as Windows editors save them, are accepted.
@@ -70,7 +70,7 @@ func TestBodiesAsEditorsSaveThem(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := admin.ParseObject(file); err != nil || string(got["note"]) != "\"Gr\u00f6\u00dfe\"" {
+		if got, err := route.ParseObject(file); err != nil || string(got["note"]) != "\"Gr\u00f6\u00dfe\"" {
 			t.Errorf("%s: got %s, %v", name, got, err)
 		}
 	}
@@ -129,7 +129,7 @@ func FuzzParseObject(f *testing.F) {
 		f.Add([]byte(s))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		o, err := admin.ParseObject(b)
+		o, err := route.ParseObject(b)
 		if (o == nil) != (err != nil) && err != nil && len(o) > 0 {
 			t.Fatalf("got %v and %v", o, err)
 		}
@@ -147,21 +147,21 @@ func FuzzMergePatch(f *testing.F) {
 	f.Add([]byte(`{"a":{"b":1}}`), []byte(`{"a":{"b":null,"c":[{}]}}`))
 	f.Add([]byte(`[]`), []byte(`{"a":null}`))
 	f.Fuzz(func(t *testing.T, target, patch []byte) {
-		if _, err := admin.ParseObject(target); err != nil {
+		if _, err := route.ParseObject(target); err != nil {
 			return
 		}
-		if _, err := admin.ParseObject(patch); err != nil {
+		if _, err := route.ParseObject(patch); err != nil {
 			return
 		}
-		got, err := admin.MergePatch(target, patch)
+		got, err := route.MergePatch(target, patch)
 		if err != nil {
 			t.Fatal(err)
 		}
-		once, err := admin.ParseObject(got)
+		once, err := route.ParseObject(got)
 		if err != nil {
 			t.Fatalf("%s patched with %s is %s: %v", target, patch, got, err)
 		}
-		again, err := admin.MergePatch(got, patch)
+		again, err := route.MergePatch(got, patch)
 		if err != nil || string(again) != string(got) {
 			t.Fatalf("%s patched with %s again is %s and %v, want %v", got, patch, again, err, once)
 		}

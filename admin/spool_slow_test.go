@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"turnout/admin"
-	"turnout/admin/importer"
+	"turnout/admin/links/importer"
+	"turnout/admin/route"
 )
 
 // An import stops before it uses the reserved disk space, and reports what it has written.
@@ -20,7 +20,7 @@ func TestImportStopsBeforeTheDiskIsFull(t *testing.T) {
 	limitSpools(a.server, 64<<20, func() uint64 {
 		looks++
 		if looks > 1 {
-			return admin.ReservedSpace
+			return route.ReservedSpace
 		}
 		return 1 << 40
 	})
@@ -76,7 +76,7 @@ func TestSpoolsSeeSpaceRunOut(t *testing.T) {
 	limitSpools(a.server, 64<<20, func() uint64 {
 		looks++
 		if looks > 1 {
-			return admin.ReservedSpace
+			return route.ReservedSpace
 		}
 		return 1 << 40
 	})
@@ -116,7 +116,7 @@ func TestSpoolsLeaveSpace(t *testing.T) {
 	for _, c := range files {
 		want = append(want, a.do(c).want(t, 200, ""))
 	}
-	free.Store(admin.ReservedSpace)
+	free.Store(route.ReservedSpace)
 	for _, c := range calls {
 		if got := a.do(c).want(t, 507, "no-space"); !strings.Contains(got.body, "128 MiB are kept") {
 			t.Errorf("got %s", got.body)
@@ -128,7 +128,7 @@ func TestSpoolsLeaveSpace(t *testing.T) {
 			t.Errorf("%s without space: got %v %s, want %v %s", c.path, got.header, got.body, want[i].header, want[i].body)
 		}
 	}
-	free.Store(admin.ReservedSpace + 1<<20)
+	free.Store(route.ReservedSpace + 1<<20)
 	a.do(calls[2]).want(t, 200, "")
 	for _, c := range calls[2:] {
 		c.body = strings.Repeat("\n", 1001)

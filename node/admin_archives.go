@@ -24,7 +24,7 @@ import (
 const restoredBackupRecord = "restored-backup"
 
 // archives connects backups to the cluster's click data. It implements [backups.Source] and
-// [admin.Archives].
+// [cluster.Archives].
 type archives struct{ n *Node }
 
 // Datasets returns the datasets whose files exist. Each description is the record that a restore stores

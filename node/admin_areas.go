@@ -6,7 +6,17 @@ import (
 	"time"
 
 	"turnout/admin"
-	"turnout/admin/importer"
+	"turnout/admin/access"
+	"turnout/admin/clicks"
+	"turnout/admin/cluster"
+	"turnout/admin/console"
+	"turnout/admin/history"
+	"turnout/admin/links"
+	"turnout/admin/links/importer"
+	partnersapi "turnout/admin/partners"
+	"turnout/admin/route"
+	"turnout/admin/sales"
+	"turnout/admin/settings"
 	"turnout/api"
 	"turnout/node/clickids"
 	"turnout/node/gctuner"
@@ -38,7 +48,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 	ledger := conversions.Of(n.store)
 	spending := costs.Of(n.store)
 	return admin.Options{
-		Router: admin.RouterOptions{
+		Router: route.Options{
 			NodeID:   n.id,
 			Store:    n.store,
 			Network:  n.network,
@@ -47,7 +57,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Logger:   n.logger.With("component", "admin"),
 			Now:      n.options.DemoClock,
 		},
-		Access: &admin.AccessAPI{
+		Access: &access.API{
 			Store:       n.store,
 			Partners:    knownPartners,
 			Stores:      stores.Of(n.store),
@@ -56,7 +66,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Sessions:    n.sessions,
 			SSO:         singleSignOn,
 		},
-		Links: &admin.LinksAPI{
+		Links: &links.API{
 			Store:     n.store,
 			Node:      self,
 			Partners:  knownPartners,
@@ -64,8 +74,8 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Targets:   targets.Of(n.store),
 			Explainer: explainer{n},
 		},
-		History: &admin.HistoryAPI{Store: n.store, Log: log},
-		Clicks: &admin.ClicksAPI{
+		History: &history.API{Store: n.store, Log: log},
+		Clicks: &clicks.API{
 			Store:       n.store,
 			Node:        self,
 			Log:         log,
@@ -82,7 +92,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Costs:       spending,
 			Earnings:    spending.Earnings(),
 		},
-		Sales: &admin.SalesAPI{
+		Sales: &sales.API{
 			Store:           n.store,
 			Partners:        knownPartners,
 			Conversions:     ledger,
@@ -98,7 +108,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			ConversionFiles: conversionfiles.NewImporter(n.postbackHandler, n.store, ledger),
 			CostFiles:       costfiles.NewImporter(n.store, spending, spending.Earnings(), n.origins),
 		},
-		Partners: &admin.PartnersAPI{
+		Partners: &partnersapi.API{
 			Store:       n.store,
 			Node:        self,
 			Partners:    knownPartners,
@@ -106,14 +116,14 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Conversions: ledger,
 			Secrets:     n.secrets,
 		},
-		Settings: &admin.SettingsAPI{
+		Settings: &settings.API{
 			Store:        n.store,
 			Node:         self,
 			Certificates: n.acme,
 			GeoIP:        n.geoip,
 			SSO:          singleSignOn,
 		},
-		Cluster: &admin.ClusterAPI{
+		Cluster: &cluster.API{
 			Store:     n.store,
 			Node:      self,
 			Alerts:    n.alerts,
@@ -122,7 +132,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Datasets:  n.copies,
 			Postbacks: n.postbackLog,
 		},
-		Console: &admin.ConsoleAPI{Demo: n.isDemo()},
+		Console: &console.API{Demo: n.isDemo()},
 	}
 }
 

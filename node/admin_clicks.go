@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/clicks"
 	"turnout/clicklog"
 )
 
-// A clickReader implements [admin.Log] on the click log.
+// A clickReader implements [clicks.Log] on the click log.
 type clickReader struct {
 	log interface {
 		Sync(ctx context.Context) error
@@ -32,7 +32,7 @@ const (
 )
 
 // Only returns a reader that is restricted to the records that pass a filter.
-func (c clickReader) Only(newFilter func() func(payload []byte) bool) admin.Log {
+func (c clickReader) Only(newFilter func() func(payload []byte) bool) clicks.Log {
 	return clickReader{c.log, newFilter}
 }
 

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"turnout/admin"
+	"turnout/admin/links"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/table"
@@ -14,11 +14,11 @@ import (
 	"turnout/redirect/explain"
 )
 
-// An explainer implements [admin.Explainer], which backs GET /v1/explain.
+// An explainer implements [links.Explainer], which backs GET /v1/explain.
 type explainer struct{ n *Node }
 
 // Explain describes how this node would respond to the request q if the overrides t were in effect.
-func (e explainer) Explain(_ context.Context, q explain.Input, t admin.Overrides) (explain.Explanation, error) {
+func (e explainer) Explain(_ context.Context, q explain.Input, t links.Overrides) (explain.Explanation, error) {
 	overrides := redirect.Overrides{Fraud: t.Fraud, HideBans: t.HideBans}
 	if t.Link != nil {
 		current, err := e.n.redirect.Explain(q, redirect.Overrides{})

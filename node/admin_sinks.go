@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"turnout/admin"
+	"turnout/admin/clicks"
 	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/ship"
 	"turnout/raftstore"
 )
 
-// A sinkController implements [admin.Sinks] on the node's shippers.
+// A sinkController implements [clicks.Sinks] on the node's shippers.
 type sinkController struct{ node *Node }
 
 // Sinks returns the status of every sink, including sinks that are no longer configured.
@@ -30,7 +30,7 @@ func (s sinkController) Resume(ctx context.Context, name string) error {
 	return awaitDiskWrite(ctx, func() error { return s.control(name, (*ship.Shipper).Resume) })
 }
 
-func (s sinkController) Rewind(ctx context.Context, name string, to admin.Position) error {
+func (s sinkController) Rewind(ctx context.Context, name string, to clicks.Position) error {
 	return awaitDiskWrite(ctx, func() error {
 		return s.control(name, func(sh *ship.Shipper) (err error) {
 			if to.Time.IsZero() {

@@ -89,7 +89,7 @@ func importProblem(name, path string) string {
 		return "the state of sales uses the store only as a module"
 	case within(name, "redirect", "clicklog") && path == "raftstore":
 		return "redirects and clicks work without the store"
-	case strings.HasPrefix(name, "node/") && path == "admin":
+	case strings.HasPrefix(name, "node/") && (path == "admin" || path == "admin/route"):
 		return "only package node may import the server; shared types belong in package api"
 	case name == "node" && within(path, "node/command"):
 		return "commands run a node, not the reverse"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/clicks"
 	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/reports"
@@ -69,12 +69,12 @@ func (n *Node) openDataset(dir string, log *clicklog.Log, logger *slog.Logger) (
 	return d, nil
 }
 
-// adminDatasets implements [admin.Datasets].
+// adminDatasets implements [clicks.Datasets].
 type adminDatasets struct{ *copies.Manager }
 
-func (a adminDatasets) Use(name string, fn func(admin.LocalDataset) error) error {
+func (a adminDatasets) Use(name string, fn func(clicks.LocalDataset) error) error {
 	return a.Manager.Use(name, func(d *copies.Data, missingSince time.Time, gaps []api.ReportGap) error {
-		return fn(admin.LocalDataset{Stats: d.Counter.DB.Link, Reports: d.Reports, MissingSince: missingSince, Gaps: gaps})
+		return fn(clicks.LocalDataset{Stats: d.Counter.DB.Link, Reports: d.Reports, MissingSince: missingSince, Gaps: gaps})
 	})
 }
 

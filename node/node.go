@@ -25,7 +25,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"turnout/admin"
+	"turnout/admin/route"
 	"turnout/admin/session"
 	"turnout/clicklog"
 	"turnout/clicklog/reports"
@@ -132,7 +132,7 @@ type Node struct {
 	alerts  *alerts.Monitor
 	traffic *traffic.Detector
 
-	admin             *admin.Router
+	admin             *route.Router
 	adminCertificates *redirect.Certificates // nil without --admin-cert
 
 	reloadables []reloadable  // certificate files, geo databases and admin tokens

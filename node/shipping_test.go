@@ -12,13 +12,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"turnout/admin"
+	"turnout/api"
 	"turnout/clicklog"
 	"turnout/clicklog/click"
 	"turnout/clicklog/ship"
-	sinkanswer "turnout/clicklog/sink/sinkerr"
 	"turnout/node/datadir"
 	"turnout/raftstore"
+	sinkanswer "turnout/clicklog/sink/sinkerr"
 )
 
 // oneClick is a fake click log with a single record.

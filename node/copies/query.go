@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"turnout/admin/reporting"
+	"turnout/admin/clicks/reporting"
 	"turnout/api"
 	"turnout/internal/smallsort"
 	"turnout/raftstore/state/datasets"
