@@ -3,8 +3,7 @@ package docs
 
 import "embed"
 
-// Manual holds the Markdown pages and their diagrams. To keep the binary small, the patterns leave out the
-// screenshots and cli.md, which repeats the help of the commands.
+// Manual holds the Markdown pages and their diagrams, but not the screenshots.
 //
-//go:embed [^c]*.md c[^l]*.md cl[^i]*.md cli[^.]*.md */*.md *.svg
+//go:embed *.md */*.md *.svg
 var Manual embed.FS

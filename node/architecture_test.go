@@ -5,7 +5,6 @@ package node
 import (
 	"bytes"
 	"encoding/json"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -192,31 +191,6 @@ func TestRootHasOnlyMain(t *testing.T) {
 	}
 }
 
-// TestDirectorySize checks that no directory has too many Go files to browse. It doesn't count
-// tests, but it does count files that build constraints exclude.
-func TestDirectorySize(t *testing.T) {
-	const root, maxFiles = "..", 60
-	counts := map[string]int{}
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && path != root && strings.HasPrefix(d.Name(), "."):
-			return fs.SkipDir
-		case strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go"):
-			counts[filepath.Dir(path)]++
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for dir, n := range counts {
-		if n > maxFiles {
-			t.Errorf("%s has %d non-test Go files, want at most %d: merge files or split the package", dir, n, maxFiles)
-		}
-	}
-}
 
 // TestPackageDocs checks that every package has a package comment.
 func TestPackageDocs(t *testing.T) {

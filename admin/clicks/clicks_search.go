@@ -10,7 +10,6 @@ import (
 
 	"turnout/admin/route"
 	"turnout/api"
-	"turnout/internal/smallsort"
 )
 
 const (
@@ -69,9 +68,9 @@ func (a *API) searchClicks(w *route.Response, r *route.Request) (err error) {
 		found.Clicks, found.More = append(found.Clicks, other.Clicks...), found.More || other.More
 	}
 	// A click may be in a log and in its copy. Prefer a click with a record to one without.
-	smallsort.Stable(found.Clicks, func(x, y api.FoundClick) int { return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(y.Node, x.Node)) })
+	slices.SortStableFunc(found.Clicks, func(x, y api.FoundClick) int { return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(y.Node, x.Node)) })
 	found.Clicks = slices.CompactFunc(found.Clicks, func(x, y api.FoundClick) bool { return x.ID == y.ID })
-	smallsort.Stable(found.Clicks, func(x, y api.FoundClick) int { return y.Time.Compare(x.Time) })
+	slices.SortStableFunc(found.Clicks, func(x, y api.FoundClick) int { return y.Time.Compare(x.Time) })
 	if len(found.Clicks) > q.Limit {
 		found.Clicks, found.More = found.Clicks[:q.Limit], true
 	}

@@ -14,7 +14,6 @@ import (
 	"turnout/admin/links/linkowner"
 	"turnout/admin/route"
 	"turnout/api"
-	"turnout/internal/smallsort"
 	"turnout/raftstore"
 	"turnout/sales/files/partnerfile"
 	"turnout/sales/salesapi"
@@ -227,7 +226,7 @@ func (a *API) listRefusedPostbacks(w *route.Response, r *route.Request) error {
 			Payout: string(payout), Currency: currency,
 		})
 	}
-	smallsort.Stable(out.Postbacks, func(x, y salesapi.RefusedPostback) int { return y.Time.Compare(x.Time) })
+	slices.SortStableFunc(out.Postbacks, func(x, y salesapi.RefusedPostback) int { return y.Time.Compare(x.Time) })
 	return w.JSON(http.StatusOK, out)
 }
 

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"turnout/api"
-	"turnout/internal/smallsort"
 )
 
 // AllNodes is the value of the "node" parameter that selects every node.
@@ -110,6 +109,6 @@ func DecodeResponses[T any](responses []NodeResponse) (got []T, missing []string
 
 // SortByNode sorts list in place by node ID and returns it.
 func SortByNode[T any](list []T, node func(T) string) []T {
-	smallsort.Stable(list, func(a, b T) int { return cmp.Compare(node(a), node(b)) })
+	slices.SortStableFunc(list, func(a, b T) int { return cmp.Compare(node(a), node(b)) })
 	return list
 }

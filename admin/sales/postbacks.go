@@ -11,7 +11,6 @@ import (
 	"turnout/admin/clicks/reporting"
 	"turnout/admin/route"
 	"turnout/api"
-	"turnout/internal/smallsort"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 )
@@ -70,7 +69,7 @@ func (a *API) listPostbacks(w *route.Response, r *route.Request) error {
 		for _, l := range lists {
 			all.Postbacks = append(all.Postbacks, l.Postbacks...)
 		}
-		smallsort.Stable(all.Postbacks, func(x, y salesapi.PostbackRecord) int { return y.Time.Compare(x.Time) })
+		slices.SortStableFunc(all.Postbacks, func(x, y salesapi.PostbackRecord) int { return y.Time.Compare(x.Time) })
 		all.Postbacks = all.Postbacks[:min(len(all.Postbacks), f.Limit)]
 	}
 	return w.JSON(http.StatusOK, all)

@@ -11,7 +11,6 @@ import (
 
 	"turnout/admin/route"
 	"turnout/api"
-	"turnout/internal/smallsort"
 	"turnout/raftstore"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
@@ -201,7 +200,7 @@ func (a *API) listStoreEvents(w *route.Response, r *route.Request) error {
 	for _, list := range others {
 		out.Events, out.Waiting = append(out.Events, list.Events...), out.Waiting+list.Waiting
 	}
-	smallsort.Stable(out.Events, func(x, y salesapi.StoreEvent) int { return y.Time.Compare(x.Time) })
+	slices.SortStableFunc(out.Events, func(x, y salesapi.StoreEvent) int { return y.Time.Compare(x.Time) })
 	out.Events, out.MissingNodes = route.NonNil(out.Events[:min(len(out.Events), f.Limit)]), missing
 	return w.JSON(http.StatusOK, out)
 }

@@ -8,7 +8,6 @@ import (
 
 	"turnout/api"
 	"turnout/internal/excerpt"
-	"turnout/internal/smallsort"
 )
 
 // These limits keep messages readable, and a node's report below the size limit between nodes.
@@ -68,7 +67,7 @@ func summarize(c *Condition, alerts []api.Alert) []api.Alert {
 	if len(alerts) <= maxPerCondition || c.observe != nil {
 		return alerts
 	}
-	smallsort.Stable(alerts, func(a, b api.Alert) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Subject, b.Subject)) })
+	slices.SortStableFunc(alerts, func(a, b api.Alert) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Subject, b.Subject)) })
 	first := alerts[maxPerCondition]
 	return append(alerts[:maxPerCondition], api.Alert{
 		Name: c.Name, Node: first.Node, Subject: overflowSubject, Since: first.Since,

@@ -12,7 +12,6 @@ import (
 
 	"turnout/api"
 	"turnout/internal/durable"
-	"turnout/internal/smallsort"
 	"turnout/node/alerts/webhook"
 )
 
@@ -78,7 +77,7 @@ func (j journal) prune(now time.Time, limit int) {
 		return
 	}
 	ended := slices.DeleteFunc(j.entries(), func(e entry) bool { return e.Ended.IsZero() })
-	smallsort.Stable(ended, func(a, b entry) int { return a.Ended.Compare(b.Ended) })
+	slices.SortStableFunc(ended, func(a, b entry) int { return a.Ended.Compare(b.Ended) })
 	for _, e := range ended[:min(len(ended), len(j)-limit)] {
 		delete(j, keyOf(&e.Alert))
 	}
@@ -87,7 +86,7 @@ func (j journal) prune(now time.Time, limit int) {
 // entries returns all entries, most severe first.
 func (j journal) entries() []entry {
 	list := slices.Collect(maps.Values(j))
-	smallsort.Stable(list, func(a, b entry) int { return compareAlerts(&a.Alert, &b.Alert) })
+	slices.SortStableFunc(list, func(a, b entry) int { return compareAlerts(&a.Alert, &b.Alert) })
 	return list
 }
 

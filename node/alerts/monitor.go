@@ -14,7 +14,6 @@ import (
 
 	"turnout/api"
 	"turnout/internal/retry"
-	"turnout/internal/smallsort"
 	"turnout/internal/spelling"
 	"turnout/node/alerts/webhook"
 	"turnout/raftstore/link"
@@ -247,7 +246,7 @@ func (m *Monitor) findings(c *api.Cluster) []finding {
 	for i := range all {
 		all[i].Muted = slices.Contains(muted, all[i].Name)
 	}
-	smallsort.Stable(all, func(a, b finding) int { return compareAlerts(&a.Alert, &b.Alert) })
+	slices.SortStableFunc(all, func(a, b finding) int { return compareAlerts(&a.Alert, &b.Alert) })
 	return all
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"turnout/api"
-	"turnout/internal/smallsort"
 )
 
 // List returns the certificate status of every domain that is configured for automatic
@@ -30,7 +29,7 @@ func (m *Manager) List() []api.Certificate {
 			list = append(list, c)
 		}
 	}
-	smallsort.Stable(list, func(a, b api.Certificate) int { return cmp.Compare(a.Domain, b.Domain) })
+	slices.SortStableFunc(list, func(a, b api.Certificate) int { return cmp.Compare(a.Domain, b.Domain) })
 	return list
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"turnout/api"
-	"turnout/internal/smallsort"
 	"turnout/node/command/client"
 	"turnout/node/usage"
 	"turnout/sales/salesapi"
@@ -82,7 +81,7 @@ Each node keeps the last 1,000 events of each store, and its last 20 refused cal
 				}
 				events, list.MissingNodes = append(events, page.Events...), append(list.MissingNodes, page.MissingNodes...)
 			}
-			smallsort.Stable(events, func(a, b salesapi.StoreEvent) int { return b.Time.Compare(a.Time) })
+			slices.SortStableFunc(events, func(a, b salesapi.StoreEvent) int { return b.Time.Compare(a.Time) })
 			events, list.MissingNodes = events[:max(min(len(events), f.Limit), 0)], slices.Compact(slices.Sorted(slices.Values(list.MissingNodes)))
 			if len(list.MissingNodes) > 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "The events on these nodes are missing, because they did not respond: %s\n", strings.Join(list.MissingNodes, ", "))

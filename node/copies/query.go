@@ -10,7 +10,6 @@ import (
 
 	"turnout/admin/clicks/reporting"
 	"turnout/api"
-	"turnout/internal/smallsort"
 	"turnout/raftstore/state/datasets"
 )
 
@@ -58,7 +57,7 @@ func (m *Manager) Locate(since time.Time) (list []reporting.Dataset) {
 			list = append(list, reporting.Dataset{Name: m.name(d), Node: d.Node, Sources: m.sources(d), Gaps: gapsOf(d)})
 		}
 	}
-	smallsort.Stable(list, func(a, b reporting.Dataset) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(list, func(a, b reporting.Dataset) int { return strings.Compare(a.Name, b.Name) })
 	return list
 }
 

@@ -13,7 +13,7 @@ function resolve(page, target) {
   const { pathname, hash } = new URL(target, `file:///docs/${page}`);
   if (pathname === "/admin/openapi.yaml") return "docs";
   const [, file, type] = pathname.match(/^\/docs\/(.+\.(md|svg))$/) ?? [];
-  if (!file || file === "cli.md") return "";
+  if (!file) return "";
   return type === "md" ? manualHref(file + hash) : `console/manual/${file}`;
 }
 
