@@ -4,23 +4,22 @@ import (
 	"net/netip"
 	"sync"
 	"time"
+
+	"turnout/internal/ratelimit"
 )
 
 const (
-	failuresPerMinute   = 10
-	failureCost         = time.Minute / failuresPerMinute
-	maxThrottledClients = 4096 // bounds the throttle's memory
+	failuresPerMinute = 10
+	failureCost       = time.Minute / failuresPerMinute
 
 	failureLogInterval = time.Second
 )
 
-// An authThrottle limits failed authentication attempts per client network. It is a leaky bucket:
-// each failure moves the client's clearAt time forward by failureCost. A client is throttled if
-// another failure would move clearAt more than a minute into the future.
+// An authThrottle limits the failed authentication attempts of each client, and the log lines about them.
 type authThrottle struct {
-	mu      sync.Mutex
-	clearAt map[netip.Prefix]time.Time
+	failures ratelimit.Limiter
 
+	mu         sync.Mutex
 	lastLogged time.Time // when a failure was last logged
 	unlogged   int       // number of failures since lastLogged
 }
@@ -42,49 +41,8 @@ func (f *authThrottle) shouldLog(now time.Time) (unlogged int, ok bool) {
 
 // add records a failure and returns how long the client must wait, or 0 if it is within the limit.
 func (f *authThrottle) add(client netip.Prefix, now time.Time) time.Duration {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	clearAt, known := f.clearAt[client]
-	if clearAt.Before(now) {
-		clearAt = now
-	}
-	if clearAt = clearAt.Add(failureCost); clearAt.Sub(now) > time.Minute {
-		return clearAt.Sub(now) - time.Minute
-	}
-	if !known {
-		f.evict(now)
-	}
-	if f.clearAt == nil {
-		f.clearAt = map[netip.Prefix]time.Time{}
-	}
-	f.clearAt[client] = clearAt
-	return 0
+	return f.failures.Take(client, failureCost, time.Minute, now)
 }
 
 // refund reverses the client's most recent call to add.
-func (f *authThrottle) refund(client netip.Prefix) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if clearAt, known := f.clearAt[client]; known {
-		f.clearAt[client] = clearAt.Add(-failureCost)
-	}
-}
-
-// evict removes entries when the table is full: first the expired entries, then arbitrary ones. It
-// frees at least a quarter of the table, to amortize the cost of the scan.
-func (f *authThrottle) evict(now time.Time) {
-	if len(f.clearAt) < maxThrottledClients {
-		return
-	}
-	for client, clearAt := range f.clearAt {
-		if !clearAt.After(now) {
-			delete(f.clearAt, client)
-		}
-	}
-	for client := range f.clearAt {
-		if len(f.clearAt) < maxThrottledClients*3/4 {
-			return
-		}
-		delete(f.clearAt, client)
-	}
-}
+func (f *authThrottle) refund(client netip.Prefix) { f.failures.Refund(client, failureCost) }

@@ -10,6 +10,7 @@ import (
 	"turnout/admin/session"
 	"turnout/admin/sso"
 	"turnout/api"
+	"turnout/internal/ratelimit"
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/history"
@@ -125,15 +126,7 @@ func ClientNetwork(r *http.Request) netip.Prefix {
 	if err != nil {
 		return netip.Prefix{}
 	}
-	addr, bits := ap.Addr().Unmap().WithZone(""), 64
-	if addr.Is4() {
-		bits = 32
-	}
-	p, err := addr.Prefix(bits)
-	if err != nil {
-		return netip.Prefix{}
-	}
-	return p
+	return ratelimit.Client(ap.Addr())
 }
 
 // consoleHeader marks a forwarded request that was made from the console.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"turnout/api"
+	"turnout/internal/ratelimit"
 	"turnout/raftstore/link"
 	"turnout/redirect"
 )
@@ -30,6 +31,13 @@ const (
 	// requestTimeout includes the time that a query waits for its turn.
 	requestTimeout = 30 * time.Second
 	maxResponse    = 8 << 20 // in bytes
+)
+
+// Each client has a budget of time that refills continuously, and each request uses up a part of it.
+const (
+	budget    = 30 * time.Second
+	fileCost  = 50 * time.Millisecond  // 20 a second, after a burst of 600
+	queryCost = 200 * time.Millisecond // 5 a second, after a burst of 150
 )
 
 // Store is the subset of raftstore.Store that a [Server] uses.
@@ -46,7 +54,7 @@ type Server struct {
 
 	store    Store
 	now      func() time.Time
-	limiter  limiter
+	limiter  ratelimit.Limiter
 	requests atomic.Int64 // number of requests in progress
 	queries  *scheduler   // for the requests that read links, reports or sales
 }
@@ -133,7 +141,7 @@ func (s *Server) respond(in *redirect.SiteRequest, t *turn) *buffer {
 	if strings.HasPrefix(target.Path, "/v1/") && target.Path != "/v1/session" {
 		cost = queryCost
 	}
-	if wait := s.limiter.take(in.Client, cost, s.now()); wait > 0 {
+	if wait := s.limiter.Take(ratelimit.Client(in.Client), cost, budget, s.now()); wait > 0 {
 		return retryLater(wait, "there are too many requests from your address; try again in a moment")
 	}
 	defer s.requests.Add(-1)
