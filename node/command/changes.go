@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 )
 
 // formatChange returns a one-line description of c.
@@ -181,7 +181,7 @@ Changes show the name of the token that made them. The admin.token of node a sho
 			if len(args) == 1 && len(page.Changes) == 0 {
 				fmt.Fprintf(cmd.ErrOrStderr(), "note: found no changes of a link with the slug %q; leave it out to list all changes\n", args[0])
 			}
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+			w := table.New(cmd.OutOrStdout())
 			fmt.Fprintln(w, "ID\tTIME\tBY\tCHANGE")
 			for _, change := range page.Changes {
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", change.ID, change.Time.UTC().Format("2006-01-02 15:04:05"), client.Printable(change.By), client.Printable(formatChange(&change)))

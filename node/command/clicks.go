@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +18,7 @@ import (
 	"turnout/internal/charset"
 	"turnout/node/command/client"
 	"turnout/node/command/rescore"
+	"turnout/node/command/table"
 	"turnout/node/datadir"
 	"turnout/node/usage"
 	"turnout/raftstore/policy"
@@ -123,7 +123,7 @@ func clicksCheckCommand() *cobra.Command {
 }
 
 func printCheckReport(out io.Writer, r clicklog.Report) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "FILE\tBYTES\tRECORDS\tFIRST\tLAST\tSTATE")
 	for _, f := range r.Files {
 		state := "open"

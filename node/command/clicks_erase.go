@@ -8,13 +8,13 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 )
 
@@ -137,7 +137,7 @@ then "complete".`,
 }
 
 func printErasures(out io.Writer, receipts []api.EraseReceipt) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "ID\tSTATE\tCLICKS\tBY\tDUE\tCOMPLETED\tWAITING FOR")
 	for _, r := range receipts {
 		clicks := 0

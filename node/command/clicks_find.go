@@ -6,13 +6,13 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 )
 
@@ -103,7 +103,7 @@ func postWithoutTimeout(cmd *cobra.Command, o *client.Options, path string, body
 }
 
 func printFoundClicks(out io.Writer, clicks []api.FoundClick) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "TIME\tCLICK\tVISITOR\tIP\tLINK\tQUERY")
 	for _, c := range clicks {
 		fmt.Fprint(w, c.Time.UTC().Format(time.DateTime))

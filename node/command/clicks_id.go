@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
@@ -13,6 +12,7 @@ import (
 	"turnout/clicklog/click"
 	"turnout/node/clickids"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 )
 
@@ -83,7 +83,7 @@ func (c *clicksIDOptions) run(cmd *cobra.Command, text string) error {
 }
 
 func printClickID(out io.Writer, s *api.ClickID) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "id\t%s\n", s.ID)
 	fmt.Fprintf(w, "state\t%s: %s\n", s.State, s.Detail)
 	fmt.Fprintf(w, "time\t%s\n", s.Time.Format("2006-01-02T15:04:05.000Z07:00"))

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,6 +19,7 @@ import (
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/sales/salesapi"
 )
@@ -118,7 +118,7 @@ func commissionCell(c *salesapi.Conversion) string {
 }
 
 func printConversions(out io.Writer, list []salesapi.Conversion) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	commissions := slices.ContainsFunc(list, func(c salesapi.Conversion) bool { return c.Commission+c.Review != "" })
 	fmt.Fprintln(w, "TIME\tORDER\tSTATUS\tPAYOUT\tLINK\tPARTNER\tSOURCE\tCLICK"+choose(commissions, "\tCOMMISSION\tNET PROFIT", ""))
 	for _, c := range list {
@@ -137,7 +137,7 @@ func printConversionTotals(out io.Writer, t *salesapi.ConversionTotals) error {
 		}
 		return cell(strings.Join(texts, ", "))
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "\nsales\t%d\nleads\t%d\nrejected\t%d\n", t.Sales, t.Leads, t.Rejected)
 	fmt.Fprintf(w, "revenue\t%s\nof which leads\t%s\ncommission\t%s\n", list(t.Revenue), list(t.PendingRevenue), list(t.Commission))
 	return w.Flush()
@@ -229,7 +229,7 @@ func (o *conversionCall) send(cmd *cobra.Command, c *client.Client, method, path
 }
 
 func printConversion(out io.Writer, c *salesapi.Conversion) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "order\t%s\n", cell(strings.Join(append([]string{c.TxID}, c.OtherIDs...), ", ")))
 	fmt.Fprintf(w, "status\t%s\npayout\t%s %s\nlink\t%s\npartner\t%s\n", c.Status, c.Payout, c.Currency, cell(conversionLink(c)), cell(c.Partner)+choose(c.Assigned, " (credited by hand)", ""))
 	if c.RejectionReason != "" {

@@ -12,12 +12,12 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/redirect/explain"
 )
@@ -148,7 +148,7 @@ func (e *explainOptions) run(cmd *cobra.Command, arg string) error {
 // printExplanation formats a as a table. Untrusted text is escaped with [client.Printable].
 func printExplanation(a *explain.Explanation) []byte {
 	var out bytes.Buffer
-	w := tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)
+	w := table.New(&out)
 	v := &a.Visitor
 	known := []string{v.IP, v.Country, v.Region, v.City, v.Device, v.OS, v.Browser, v.Language}
 	if v.ASN != 0 {

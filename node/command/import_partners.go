@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/sales/salesapi"
 )
 
@@ -65,7 +65,7 @@ func printPartnerImport(cmd *cobra.Command, name string, result *salesapi.Partne
 	if result.Rejected > 0 {
 		return fmt.Errorf("lines rejected: %d; nothing was created", result.Rejected)
 	}
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	fmt.Fprintln(w, "PARTNER\tCOUPONS\tCOMMISSION\tLINK\tTARGET")
 	for _, p := range result.Partners {
 		rate := "-"

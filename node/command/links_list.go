@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 )
 
 // A linkSummary holds the fields of a link that the tables display.
@@ -85,7 +85,7 @@ func eachPage[L any](cmd *cobra.Command, c *client.Client, q url.Values, fn func
 // pages.
 func printLinksTable(cmd *cobra.Command, c *client.Client, q url.Values) error {
 	now := time.Now()
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	fmt.Fprintln(w, "SLUG\tDOMAIN\tSTATUS\tTAGS\tTARGET")
 	return eachPage(cmd, c, q, func(links []linkSummary) error {
 		for _, l := range links {
@@ -98,7 +98,7 @@ func printLinksTable(cmd *cobra.Command, c *client.Client, q url.Values) error {
 
 // printBrokenTargets prints one line per broken target.
 func printBrokenTargets(cmd *cobra.Command, c *client.Client, q url.Values) error {
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	fmt.Fprintln(w, "SLUG\tDOMAIN\tSINCE\tREASON\tTARGET")
 	return eachPage(cmd, c, q, func(links []linkSummary) error {
 		for _, l := range links {

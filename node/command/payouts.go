@@ -10,11 +10,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/sales/files/payoutfile"
 	"turnout/sales/salesapi"
@@ -45,7 +45,7 @@ func payoutsListCommand() *cobra.Command {
 			if asJSON {
 				return json.NewEncoder(cmd.OutOrStdout()).Encode(list)
 			}
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+			w := table.New(cmd.OutOrStdout())
 			fmt.Fprintln(w, "ID\tSERVICE\tSTATUS\tCREATED\tBY\tPARTNERS\tTOTAL")
 			for _, p := range list.Payouts {
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%d\t%s\n", p.ID, p.Service, p.Status, formatDate(&p.CreatedAt, ""), cell(p.CreatedBy), p.Partners, formatAmounts(p.Total))
@@ -209,7 +209,7 @@ func printPayout(cmd *cobra.Command, p *salesapi.Payout, asJSON bool) error {
 	if asJSON {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(p)
 	}
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	if p.ID != "" {
 		fmt.Fprintln(w, describePayout(p))
 	}

@@ -9,13 +9,13 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/sales/salesapi"
 )
@@ -60,7 +60,7 @@ func postbacksListCommand() *cobra.Command {
 }
 
 func printPostbacks(out io.Writer, list []salesapi.PostbackRecord) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "TIME\tID\tRESULT\tSALE\tORDER\tCLICK\tREASON")
 	for _, p := range list {
 		sale := strings.TrimSpace(p.Status + " " + p.Payout + " " + p.Currency)

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -15,6 +14,7 @@ import (
 	"turnout/api"
 	"turnout/clicklog/dimension"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 )
 
 func reportCommand() *cobra.Command {
@@ -108,7 +108,7 @@ func printReport(cmd *cobra.Command, answer []byte, asJSON bool) error {
 		_, err := cmd.OutOrStdout().Write(answer)
 		return err
 	}
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	fmt.Fprintf(w, "%s\tCLICKS\tVISITORS\tSUSPECTS\tINVALID\tBOTS\tCONVERSIONS\tREVENUE\tCOST\tPROFIT", strings.ToUpper(strings.Join(v.By, "\t")))
 	previews := v.Total.Previews > 0
 	pending := len(v.Total.PendingRevenue) > 0

@@ -8,13 +8,13 @@ import (
 	"net/http"
 	"slices"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 )
 
 func formatDate(t *time.Time, none string) string {
@@ -67,7 +67,7 @@ func tableCommand[T any](use, short string, validate cobra.PositionalArgs, path 
 			if err := client.Decode(answer, &v); err != nil {
 				return err
 			}
-			w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+			w := table.New(cmd.OutOrStdout())
 			if err := table(w, &v); err != nil {
 				return err
 			}
@@ -187,7 +187,7 @@ func deleteResources(path func(arg string) string) func(*cobra.Command, *client.
 // printFields prints the non-empty members of a JSON object, one per line, in their original order. It skips
 // those in omit.
 func printFields(out io.Writer, object []byte, omit ...string) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	d := json.NewDecoder(bytes.NewReader(object))
 	if _, err := d.Token(); err != nil {
 		return fmt.Errorf("read answer: %w", err)

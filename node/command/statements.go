@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/sales/salesapi"
 )
@@ -115,7 +115,7 @@ func printOwed(out io.Writer, list []salesapi.StatementSummary, total *salesapi.
 	if zone == "" {
 		return nil
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	if len(total.Months) == 0 {
 		fmt.Fprintln(w, "Nothing is owed now.")
 	} else {
@@ -161,7 +161,7 @@ func printPaymentWarnings(out io.Writer, list []salesapi.StatementSummary) {
 
 // printStatements prints a row for each statement, and one for total unless that is nil.
 func printStatements(cmd *cobra.Command, list []salesapi.StatementSummary, total *salesapi.StatementTotals) error {
-	w := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
+	w := table.New(cmd.OutOrStdout())
 	fmt.Fprintln(w, "PARTNER\tMONTH\tSTATUS\tSALES\tREVENUE\tCOMMISSION\tHELD\tPAYABLE\tPAID")
 	row := func(name string, t *salesapi.StatementTotals) {
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%s\n", name, t.Sales,
@@ -213,7 +213,7 @@ func printStatement(cmd *cobra.Command, answer []byte) error {
 }
 
 func printLines(out io.Writer, lines []salesapi.StatementLine) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "\nTIME\tKIND\tORDER\tLINK\tREVENUE\tRATE\tCOMMISSION\tSTATUS")
 	for _, l := range lines {
 		status := l.Status

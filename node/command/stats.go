@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"turnout/api"
 	"turnout/clicklog/stats"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 )
 
@@ -118,7 +118,7 @@ func printStatsNotes(w io.Writer, v *api.LinkStats) {
 }
 
 func printStats(out io.Writer, v *api.LinkStats) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "TIME\tCLICKS\tUNIQUES\tSUSPECTS\tINVALID\tBOTS\tPREVIEWS\tCONVERSIONS\tREVENUE")
 	layout := "2006-01-02 15:04"
 	if v.Step == "day" {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +14,7 @@ import (
 	"turnout/api"
 	"turnout/clicklog/ship"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/raftstore"
 )
 
@@ -106,7 +106,7 @@ func olderNodeError(c *api.Cluster, l *api.Ledger) error {
 }
 
 func printStatus(out io.Writer, c api.Cluster, l api.Ledger, now time.Time) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "cluster %s, leader %s, term %d\n\n", c.ID, cmp.Or(c.Leader, "unknown"), c.Term)
 	fmt.Fprintln(w, "NODE\tADDRESS\tROLE\tSTATE\tHEALTH\tAPPLIED\tLAG\tVERSION")
 	for _, n := range c.Nodes {

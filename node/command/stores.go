@@ -11,13 +11,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"turnout/api"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 	"turnout/node/usage"
 	"turnout/sales/salesapi"
 )
@@ -105,7 +105,7 @@ func printStores(out io.Writer, stores []salesapi.StoreStatus, events []salesapi
 		_, err := fmt.Fprintln(out, "No store is connected. Connect one with: turnout stores set NAME --kind KIND --secret SECRET")
 		return err
 	}
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintln(w, "STORE\tKIND\tLAST EVENT\tWAITING\tPROBLEM")
 	for _, s := range stores {
 		problem := cmp.Or(s.Problem, choose(s.HasSecret, "", "it has no secret yet"))

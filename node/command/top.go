@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"turnout/api"
 	"turnout/internal/retry"
 	"turnout/node/command/client"
+	"turnout/node/command/table"
 )
 
 // topInterval is the time between two updates of turnout top --watch.
@@ -68,7 +68,7 @@ a warning on standard error says so.`,
 }
 
 func printTop(out io.Writer, top *api.TopLinks) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "%s%d clicks in the minute until %s\n", choose(top.Complete, "", "at least "), top.Clicks, top.Until.UTC().Format(time.RFC3339))
 	if len(top.Links) > 0 {
 		fmt.Fprintln(w, "\nCLICKS\tSHARE\tLINK")

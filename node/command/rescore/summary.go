@@ -5,9 +5,9 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"text/tabwriter"
 
 	"turnout/clicklog/click"
+	"turnout/node/command/table"
 	"turnout/redirect/fraud"
 )
 
@@ -37,7 +37,7 @@ func (t *summary) add(was click.Verdict, reasons []string, now *fraud.Judgement)
 // PrintSummary prints tables of the old and new verdicts and reasons. Conversions are listed
 // separately, if there were any.
 func (r *Rescorer) PrintSummary(out io.Writer) error {
-	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	w := table.New(out)
 	fmt.Fprintf(w, "%d records, %d clicks and %d conversions judged\n", r.records, r.clicks.judged, r.conversions.judged)
 	if r.unidentified > 0 {
 		fmt.Fprintf(w, "%d of the clicks have no address and no ip_key: rates and duplicates were not counted for them\n", r.unidentified)
