@@ -25,8 +25,8 @@ func formatDate(t *time.Time, none string) string {
 }
 
 // listCommand returns a "list" command that prints the response from path as a table.
-func listCommand[T any](short, path string, table func(w io.Writer, v *T) error) *cobra.Command {
-	return tableCommand("list", short, noArgs, func([]string) string { return path }, table)
+func listCommand[T any](short, path string, printRows func(w io.Writer, v *T) error) *cobra.Command {
+	return tableCommand("list", short, noArgs, func([]string) string { return path }, printRows)
 }
 
 // argsOrNamedList returns args, unless cmd is a "list" without arguments and there is an object named "list" at
@@ -47,7 +47,7 @@ func argsOrNamedList(cmd *cobra.Command, c *client.Client, args []string, path s
 
 // tableCommand returns a command that gets the resource at path(args), decodes it as a T, and
 // prints it with table. With --json, it prints the response unchanged.
-func tableCommand[T any](use, short string, validate cobra.PositionalArgs, path func(args []string) string, table func(w io.Writer, v *T) error) *cobra.Command {
+func tableCommand[T any](use, short string, validate cobra.PositionalArgs, path func(args []string) string, printRows func(w io.Writer, v *T) error) *cobra.Command {
 	var o client.Options
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -68,7 +68,7 @@ func tableCommand[T any](use, short string, validate cobra.PositionalArgs, path 
 				return err
 			}
 			w := table.New(cmd.OutOrStdout())
-			if err := table(w, &v); err != nil {
+			if err := printRows(w, &v); err != nil {
 				return err
 			}
 			return w.Flush()
