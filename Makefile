@@ -3,7 +3,7 @@ PREFIX ?= /usr/local
 BIN ?= bin
 to = $(DESTDIR)$(PREFIX)
 
-# Without a VERSION the program says what git knows.
+# Without a VERSION, the program reports the next release with -dev, or the tag that is checked out.
 LDFLAGS = -s -w $(if $(VERSION),-X main.version=$(VERSION))
 
 .PHONY: build install test bench clean

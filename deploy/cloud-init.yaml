@@ -19,7 +19,7 @@ runcmd:
   - |
     set -eu
     release=https://downloads.example.com/turnout
-    package=turnout_1.0.0_$(dpkg --print-architecture).deb
+    package=turnout_0.5.0_$(dpkg --print-architecture).deb
     cd "$(mktemp -d)"
     curl -fsSL --retry 10 --retry-all-errors -O "$release/$package" -O "$release/SHA256SUMS"
     sha256sum --check --ignore-missing SHA256SUMS

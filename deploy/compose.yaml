@@ -4,7 +4,7 @@ name: turnout
 
 services:
   turnout:
-    image: ${TURNOUT_IMAGE:-turnout:1.0.0}
+    image: ${TURNOUT_IMAGE:-turnout:0.5.0}
     env_file: turnout.env
     environment:
       TURNOUT_RING_DIR: /ring

@@ -19,7 +19,4 @@ func TestVersion(t *testing.T) {
 	if flag := turnout.Run(t, "--version").Want(t, exitOK); flag.Out != version.Out {
 		t.Errorf("--version prints %q, version %q", flag.Out, version.Out)
 	}
-	if resolveVersion("") == "" {
-		t.Error("a plain build has no version")
-	}
 }

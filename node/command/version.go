@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 
 	"turnout/node"
 )
@@ -48,15 +50,27 @@ func printVersion(w io.Writer, version string) error {
 	return err
 }
 
-// resolveVersion returns the version set by the linker, if any. Otherwise it returns the module
-// version recorded by the go command, which is a tag or a pseudo-version. It returns "dev" if
-// neither is available.
+// nextRelease is the number of the release that this source leads to.
+const nextRelease = "0.5.0"
+
+// resolveVersion returns the version set by the linker, if any, and otherwise that of the module.
 func resolveVersion(linked string) string {
 	if linked != "" {
 		return linked
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return strings.TrimPrefix(info.Main.Version, "v")
+	recorded := ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		recorded = info.Main.Version
 	}
-	return "dev"
+	return moduleVersion(recorded)
+}
+
+// moduleVersion returns the version of a binary for which the go command has recorded the given
+// module version. Only an unmodified checkout of a tag is a release. Any other build precedes
+// nextRelease, and its version sorts between the last release and that one.
+func moduleVersion(recorded string) string {
+	if semver.IsValid(recorded) && !module.IsPseudoVersion(recorded) && semver.Build(recorded) == "" {
+		return strings.TrimPrefix(recorded, "v")
+	}
+	return nextRelease + "-dev"
 }

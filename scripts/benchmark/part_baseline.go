@@ -12,7 +12,7 @@ import (
 )
 
 // lastRelease is the default for the -baseline flag.
-const lastRelease = "2f244eb"
+const lastRelease = "ea54bff"
 
 // printBaseline compares the CPU time per redirect with that of an earlier commit. Two nodes run
 // the old binary, and the difference between them shows the noise.

@@ -161,7 +161,7 @@ func docBlock(t *testing.T, page, prefix string) string {
 	if match == nil {
 		t.Fatalf("%s has no block that starts with %q", page, prefix)
 	}
-	return strings.ReplaceAll(string(match[1]), "1.0.0", releaseVersion(t))
+	return strings.ReplaceAll(string(match[1]), "0.5.0", releaseVersion(t))
 }
 
 func releaseVersion(t *testing.T) string {
