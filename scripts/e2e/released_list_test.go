@@ -28,6 +28,11 @@
 //	stores.backup             archive of that cluster, with its click data
 //	stores_scheduled.tar.zst  directory with a scheduled backup of that cluster
 //
+// Releases from the fourth on have:
+//
+//	payouts.tar.zst  data directory of a repaired node with payouts, partners' details, sessions and earnings
+//	payouts.backup   backup of that node
+//
 // To add a release, append it to releases and record its files:
 //
 //	go test -tags e2e ./scripts/e2e -run TestReleased -record-release NAME
@@ -59,11 +64,13 @@ var (
 
 // A release is a published version of Turnout.
 type release struct {
-	commit string // full Git hash
+	version string // as in the changelog
+	commit  string // full Git hash
 
 	// corrections lists the responses that were changed on purpose after the release, with the
 	// reasons. A key is a request followed by the path of a field, both as a failing test prints
-	// them, or only a request if the whole response may differ.
+	// them, or only a request if the whole response may differ. For a command, the reason is a quotation
+	// from the changelog of a later release.
 	corrections map[string]string
 
 	buildOnce sync.Once
@@ -74,7 +81,7 @@ type release struct {
 }
 
 // releases lists all releases, oldest first.
-var releases = []*release{firstRelease, secondRelease, thirdRelease}
+var releases = []*release{firstRelease, secondRelease, thirdRelease, fourthRelease}
 
 // since returns first and all later releases.
 func since(first *release) []*release { return releases[slices.Index(releases, first):] }
@@ -82,14 +89,18 @@ func since(first *release) []*release { return releases[slices.Index(releases, f
 // atLeast reports whether rel is first or a later release.
 func (rel *release) atLeast(first *release) bool { return slices.Contains(since(first), rel) }
 
-var thirdRelease = &release{commit: "2f244ebe3a13a3314c428a73823ab64bb7aed4c7", corrections: thirdReleaseCorrections}
+var fourthRelease = &release{version: "0.4.0", commit: "ea54bff377e991d2a78768944efd422f3ea4b14c", corrections: fourthReleaseCorrections}
+
+var fourthReleaseCorrections = map[string]string{}
+
+var thirdRelease = &release{version: "0.3.0", commit: "2f244ebe3a13a3314c428a73823ab64bb7aed4c7", corrections: thirdReleaseCorrections}
 
 var thirdReleaseCorrections = map[string]string{
 	`GET /v1/stores/stripe.body.events`: "captures, failed refunds, credit notes and discounts need more events",
 }
 
 // secondRelease has no ledger, stores, statements, stored erasures or copies of click data.
-var secondRelease = &release{commit: "179855f89524fbc7a6d1fef184e03167d870dc45", corrections: secondReleaseCorrections}
+var secondRelease = &release{version: "0.2.0", commit: "179855f89524fbc7a6d1fef184e03167d870dc45", corrections: secondReleaseCorrections}
 
 var secondReleaseCorrections = map[string]string{
 	`GET /openapi.yaml.body.paths./v1/tokens.post.requestBody.content.application/json.schema.required`: optionalScopes,
@@ -123,7 +134,7 @@ const (
 )
 
 // firstRelease has no history, partners, costs, reports, postback log or automatic certificates.
-var firstRelease = &release{commit: "cfdecfad52354c995af852340826443756ab8779", corrections: firstReleaseCorrections}
+var firstRelease = &release{version: "0.1.0", commit: "cfdecfad52354c995af852340826443756ab8779", corrections: firstReleaseCorrections}
 
 // firstReleaseCorrections omits three fixes, because a different outcome of a visit or a postback
 // would change all later counts. The scripts avoid these cases instead: the first release refused
@@ -132,7 +143,7 @@ var firstRelease = &release{commit: "cfdecfad52354c995af852340826443756ab8779", 
 var firstReleaseCorrections = map[string]string{
 	`PUT /v1/links/new/b {"target":"https://store.example/{unknown}"}`:                                                                           "unknown macros are now passed on, because other systems use macros too",
 	`POST /v1/import?format=nginx-map&mode=replace&prefix=new/ /new/d https://store.example/d2;\n/new/g https://store.example/g;\n.body.deleted`: "new/b now exists, so it is deleted too",
-	`turnout explain http://go.example/go/plain --ip 203.0.113.50 --admin ADMIN --data-dir DIR.out[3]`:                                           "the explanation of a step is prose, and was reworded",
+	`turnout explain http://go.example/go/plain --ip 203.0.113.50 --admin ADMIN --data-dir DIR.out[3]`:                                           "The steps of `turnout explain` are reworded.",
 	`GET /openapi.yaml.body.components.schemas.Link.properties.target.minLength`:                                                                 "a disabled link needs no target",
 
 	`GET /openapi.yaml.body.paths./v1/tokens.post.requestBody.content.application/json.schema.required`: optionalScopes,

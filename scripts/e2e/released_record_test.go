@@ -104,6 +104,9 @@ func (rel *release) recordIfRequested(t *testing.T) {
 		if rel.atLeast(thirdRelease) {
 			made["stores"] = recordStores(t, rel)
 		}
+		if rel.atLeast(fourthRelease) {
+			made["payouts"] = recordPayouts(t, rel)
+		}
 		b, err := json.MarshalIndent(made, "", "  ")
 		try(t, err)
 		try(t, os.WriteFile(rel.file("made.json"), append(b, '\n'), 0o644))
@@ -265,8 +268,15 @@ func (n *node) createToken(body string) (token, id string) {
 // addClicksAndSales makes visits with various outcomes and reports conversions for some of them. It
 // adds the click IDs to made.
 func addClicksAndSales(n *node, made scriptValues) {
-	waitSignal(n, "/go/plain", "198.51.100.201", "blocklist")
-	waitSignal(n, "/go/plain", "198.51.100.7", "banned")
+	// Explanations may know of the policy and the bans before visits do. The first network is blocked,
+	// and the second is banned.
+	for _, format := range []string{"2001:db8:bad:%x::1", "2001:db8:1:2::%x"} {
+		attempt := 0
+		testwait.True(n.t, "the fraud policy and the bans are active", func() bool {
+			attempt++
+			return n.visitFrom("/go/strict", fmt.Sprintf(format, attempt), "US", desktop).Header.Get("Location") == "https://store.example/hm"
+		})
+	}
 	for i, path := range []string{
 		"/go/plain?sub1=ig", "/go/all?sub1=ig&x=%C3%BC", "/go/rules?src=ig", "/go/split", "/go/loose", "/go/off", "/go/over",
 		"/shop/a/b?c=d", "/p/12/shoes", "/s%C3%BC%C3%9F/gr%C3%B6%C3%9Fe%20%C3%BC", "/", "/nothing/here", "/go/strict",

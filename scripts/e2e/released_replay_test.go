@@ -46,7 +46,7 @@ type exchange struct {
 }
 
 // newReplay returns a replay of the release's file name.answers. dataset selects the values in
-// made.json: "node", "member", "shop" or "stores". If the release is being recorded, the replay runs the
+// made.json: "node", "member", "shop", "stores" or "payouts". If the release is being recorded, the replay runs the
 // release's binary instead, and finish saves the responses.
 func newReplay(t *testing.T, rel *release, name, dataset string) *replay {
 	t.Helper()
@@ -64,16 +64,23 @@ func newReplay(t *testing.T, rel *release, name, dataset string) *replay {
 	if r.release.recording() {
 		return r
 	}
-	b, err = os.ReadFile(rel.file(name + ".answers"))
+	r.recorded = readExchanges(t, rel.file(name+".answers"))
+	return r
+}
+
+// readExchanges reads an .answers file.
+func readExchanges(t *testing.T, path string) (all []exchange) {
+	t.Helper()
+	b, err := os.ReadFile(path)
 	try(t, err)
 	for line := range bytes.Lines(b) {
 		var a exchange
 		in := json.NewDecoder(bytes.NewReader(line))
 		in.UseNumber()
 		try(t, in.Decode(&a))
-		r.recorded = append(r.recorded, a)
+		all = append(all, a)
 	}
-	return r
+	return all
 }
 
 // start starts a node on dir with the replay's clock, and hides its addresses and directory.
@@ -141,7 +148,7 @@ func (r *replay) check(request string, response any) {
 	}
 	for _, c := range diffResponses("", r.recorded[len(r.actual)-1].Response, a.Response) {
 		if r.release.corrections[request+c.path] == "" && r.release.corrections[request] == "" {
-			r.t.Errorf("%s\n  %s was %s\n  and is %s", request, c.path, c.old, c.current)
+			r.t.Errorf("%s\n  %s was %s\n  and is %s\n%s", request, c.path, c.old, c.current, r.release.howToCorrect(request, c.path))
 		}
 	}
 }
@@ -158,13 +165,7 @@ func (r *replay) call(n *node, line string) {
 	r.t.Helper()
 	request := line
 	line, shapeOnly := strings.CutPrefix(line, "~")
-	line = regexp.MustCompile(`\$[a-z_]+`).ReplaceAllStringFunc(line, func(name string) string {
-		v, ok := r.values[name[1:]]
-		if !ok {
-			r.t.Fatalf("%s: there is no %s in made.json", request, name)
-		}
-		return v
-	})
+	line = r.expand(line)
 	token := n.token()
 	if rest, ok := strings.CutPrefix(line, "as "); ok {
 		token, line, _ = strings.Cut(rest, " ")
@@ -231,6 +232,18 @@ func (r *replay) call(n *node, line string) {
 	r.check(request, response)
 }
 
+// expand replaces each $name in line with its value from made.json.
+func (r *replay) expand(line string) string {
+	r.t.Helper()
+	return regexp.MustCompile(`\$[a-z_]+`).ReplaceAllStringFunc(line, func(name string) string {
+		v, ok := r.values[name[1:]]
+		if !ok {
+			r.t.Fatalf("%s: there is no %s in made.json", line, name)
+		}
+		return v
+	})
+}
+
 // setVisitorHeaders adds the headers that a proxy would send for a desktop user in France, unless
 // they are already set. The user agent "phone" is short for that of an iPhone.
 func setVisitorHeaders(h http.Header) {
@@ -255,7 +268,7 @@ func (r *replay) hideNewToken(body []byte) {
 }
 
 // script sends the requests in a file of testdata/released, one per line. It skips empty lines and
-// comments, and calls r.settle for a line that starts with SETTLE.
+// comments, calls r.settle for a line that starts with SETTLE, and passes command lines to pin.
 func (r *replay) script(n *node, name string) {
 	r.t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "released", name))
@@ -264,6 +277,8 @@ func (r *replay) script(n *node, name string) {
 		switch line = strings.TrimSpace(line); {
 		case strings.HasPrefix(line, "SETTLE"):
 			r.settle(n, strings.TrimSpace(line[len("SETTLE"):]))
+		case isCommandLine(line):
+			r.pin(n, line)
 		case line != "" && line[0] != '#':
 			r.call(n, line)
 		}
@@ -316,6 +331,7 @@ func (r *replay) flags(command string) map[string]any {
 		case strings.HasSuffix(part, "Flags:"):
 			short, rest, ok := strings.Cut(strings.TrimSpace(line), "--")
 			name, rest, _ := strings.Cut(rest, " ")
+			name, _, _ = strings.Cut(name, "[") // An optional value follows in brackets.
 			flag := map[string]string{"short": short}
 			if _, text, given := strings.Cut(rest, "(default "); given && !strings.HasPrefix(rest, "(default:") {
 				flag["default"] = strings.TrimSuffix(strings.TrimSpace(text), ")")

@@ -62,6 +62,9 @@ func testShopData(t *testing.T, rel *release) {
 	r.script(n, "shop.reads")
 	r.script(n, "shop.reports")
 	r.command("report", "--by", "link,day", "--since", "2026-12-01", "--admin", n.admin, "--data-dir", n.dir)
+	if rel.atLeast(fourthRelease) {
+		r.script(n, "shop.commands")
+	}
 	r.check("the certificate of "+shopHost, certificateHash(t, n))
 
 	partners.down.Store(false)
@@ -70,6 +73,10 @@ func testShopData(t *testing.T, rel *release) {
 
 	r.script(n, "shop.calls")
 	r.check("the postbacks for later sales", partners.take())
+	if rel.atLeast(fourthRelease) {
+		r.pin(n, "turnout postbacks retry --all")
+		r.pin(n, "~turnout partners test blog")
+	}
 	n.stop()
 	if log := n.log.String(); strings.Contains(log, `"level":"ERROR"`) {
 		t.Errorf("the node logged an error:\n%s", log)

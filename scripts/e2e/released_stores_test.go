@@ -80,7 +80,13 @@ func testStoresData(t *testing.T, rel *release) {
 	}
 	r.call(n, "GET /v1/erasures")
 	r.script(n, "stores.reads")
+	if rel.atLeast(fourthRelease) {
+		r.script(n, "stores.commands")
+	}
 	continueStores(r, n)
+	if rel.atLeast(fourthRelease) {
+		r.script(n, "decisions.commands")
+	}
 	n.stop()
 	// An erasure leaves the copy that "turnout recover" made, and says so in its receipt.
 	files := slices.DeleteFunc(filesWith(t, []*node{n}, erasedBuyer), func(name string) bool { return strings.Contains(name, "/before-recover-") })
