@@ -4844,14 +4844,38 @@ components:
         choices:
           type: array
           description: Alternative parameters with which to repeat the import, the likeliest first
+          items: {$ref: '#/components/schemas/ImportParameter'}
+    ImportParameter:
+      type: object
+      additionalProperties: false
+      required: [parameter]
+      properties:
+        parameter: {type: string, description: 'A query parameter of the import, such as `decimal`'}
+        value: {type: string, description: Absent if only the user knows it}
+        field: {type: string, description: 'Only for `column`, whose value is then the name of a column: send `column=FIELD=VALUE`'}
+    Doubt:
+      type: object
+      description: A question about an imported file. Repeat the import with all parameters of one answer added
+      additionalProperties: false
+      required: [line, question, answers]
+      properties:
+        line: {type: integer, minimum: 1}
+        question: {type: string}
+        sample: {$ref: '#/components/schemas/ImportSample'}
+        answers:
+          type: array
+          description: The likeliest first
           items:
             type: object
             additionalProperties: false
-            required: [parameter]
+            required: [label, parameters]
             properties:
-              parameter: {type: string, description: 'A query parameter of the import, such as `decimal`'}
-              value: {type: string, description: Absent if only the user knows it}
-              field: {type: string, description: 'Only for `column`, whose value is then the name of a column: send `column=FIELD=VALUE`'}
+              label: {type: string}
+              parameters: {type: array, items: {$ref: '#/components/schemas/ImportParameter'}}
+    ImportSample:
+      type: array
+      description: 'The first rows as they would turn out, for people to read, such as `go.example.com/tent → https://shop.example/a`'
+      items: {type: string}
     TableColumns:
       type: array
       description: The columns of a table that were used, in file order; absent for other files
@@ -5754,6 +5778,7 @@ components:
         header: {type: array, description: The column names of a table that was refused because of its columns, items: {type: string}}
         advice: {$ref: '#/components/schemas/Advice'}
         others: {$ref: '#/components/schemas/LineErrors', description: 'Further problems with the same file of sales, costs or partners'}
+        doubts: {type: array, description: 'The problems with an imported file that an answer resolves. Answer the first, since that can change the others', items: {$ref: '#/components/schemas/Doubt'}}
         column: {type: integer, minimum: 1}
         revision: {type: integer, minimum: 1, description: 'Only for `precondition-failed`: the current revision; absent if there is none, or it is unknown'}
         scopes: {type: array, items: {$ref: '#/components/schemas/Scope'}, description: You need one of these}

@@ -107,6 +107,9 @@ type Problem struct {
 	// Others lists further problems with the same imported file.
 	Others []LineError `json:"others,omitempty"`
 
+	// Doubts lists the problems with an imported file that the user can resolve by choosing an answer.
+	Doubts []Doubt `json:"doubts,omitempty"`
+
 	// Revision is the resource's current revision after a failed precondition. It is 0 if the
 	// resource doesn't exist.
 	Revision uint64 `json:"revision,omitempty"`

@@ -105,10 +105,7 @@ func importProblem(err error, res *api.ImportResult, dryRun bool) error {
 	var p *api.Problem
 	switch {
 	case errors.As(err, &format):
-		p = api.NewProblem(api.KindBadFile, "%s; %s", err, outcome)
-		p.Line = format.Line
-		p.Header = format.Header
-		p.Advice = format.Advice()
+		p = api.NewProblem(api.KindBadFile, "%s; %s", err, outcome).SetFormatError(format)
 	case errors.Is(err, nginx.ErrUsageMismatch):
 		p = api.NewProblem(api.KindRejectedLines, "%s; %s", err, outcome)
 		p.Advice = cmp.Or(advice.Of(err), &advice.Advice{Summary: err.Error()})

@@ -93,14 +93,7 @@ func TableProblem(err error) error {
 	var format *textfile.FormatError
 	switch {
 	case errors.As(err, &format):
-		p := api.NewProblem(api.KindBadFile, "%s", err)
-		p.Line = format.Line
-		p.Header = format.Header
-		p.Advice = format.Advice()
-		for _, other := range format.Others {
-			p.Others = append(p.Others, api.LineError{Line: other.Line, Error: other.Problem, Advice: other.Advice()})
-		}
-		return p
+		return api.NewProblem(api.KindBadFile, "%s", err).SetFormatError(format)
 	case IsBodyError(err):
 		return api.NewProblem(api.KindIncompleteBody, "%s; repeat the import; nothing is booked twice", err)
 	}

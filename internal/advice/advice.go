@@ -26,6 +26,10 @@ type Advice struct {
 	// Summary is the message without its line, its field and any parameters.
 	Summary string   `json:"summary"`
 	Choices []Choice `json:"choices,omitempty"` // alternatives
+
+	// Sample and Answers are set for a doubt, and reach the client as part of that.
+	Sample  []string `json:"-"`
+	Answers []Answer `json:"-"`
 }
 
 // A Choice is a parameter with which to repeat the import.

@@ -85,7 +85,14 @@ was rejected.`,
 				return err
 			}
 			i := &importer{client: c, query: q, format: format, detected: detected, file: f, errOut: cmd.ErrOrStderr(), failOnDrift: failOnDrift}
-			err = i.run(cmd.Context(), root)
+			if isNginx(format) {
+				err = i.sendNginx(cmd.Context(), root)
+			} else {
+				err = sendAndAsk(cmd, f, params, func() error {
+					maps.Copy(i.query, queryFromFlags(params))
+					return i.send(cmd.Context())
+				})
+			}
 			return i.report(cmd.OutOrStdout(), err)
 		},
 	}
@@ -168,34 +175,32 @@ func modeOf(q url.Values) importMode {
 	return importMode{replace, replace || q.Get("strict") == "true", q.Get("dry_run") == "true"}
 }
 
-// run uploads the file. For an nginx configuration it first inlines the included files, which the
-// node cannot read.
-func (i *importer) run(ctx context.Context, root includeRoot) error {
-	if isNginx(i.format) {
-		if root.dir == "" {
-			root.dir = filepath.Dir(i.file.Path) // the working directory, for standard input
-		}
-		includer, err := nginx.OpenRoot(root.dir, root.confDir)
-		if err != nil {
-			return err
-		}
-		defer includer.Close()
-		if err := i.expand(includer, root.dir); err != nil {
-			return err
-		}
-		if i.format != linkfile.NginxMap {
-			return i.send(ctx)
-		}
-		m, err := i.flatten(includer, root.dir)
-		if err != nil {
-			return err
-		}
-		if m != nil {
-			defer m.file.Close()
-			return i.runFlat(ctx, m)
-		}
+// sendNginx uploads an nginx configuration. It first inlines the included files, which the node
+// cannot read.
+func (i *importer) sendNginx(ctx context.Context, root includeRoot) error {
+	if root.dir == "" {
+		root.dir = filepath.Dir(i.file.Path) // the working directory, for standard input
 	}
-	return i.send(ctx)
+	includer, err := nginx.OpenRoot(root.dir, root.confDir)
+	if err != nil {
+		return err
+	}
+	defer includer.Close()
+	if err := i.expand(includer, root.dir); err != nil {
+		return err
+	}
+	if i.format != linkfile.NginxMap {
+		return i.send(ctx)
+	}
+	m, err := i.flatten(includer, root.dir)
+	if err != nil {
+		return err
+	}
+	if m == nil {
+		return i.send(ctx)
+	}
+	defer m.file.Close()
+	return i.runFlat(ctx, m)
 }
 
 // send uploads i.file and stores the result.

@@ -84,9 +84,11 @@ func uploadTable(cmd *cobra.Command, o *client.Options, file, path string, param
 	if err != nil {
 		return "", err
 	}
-	u := f.Upload(cmd.ErrOrStderr())
-	err = c.Post(cmd.Context(), path+"?"+queryFromFlags(params).Encode(), "application/octet-stream", u, result)
-	u.Progress.Finish()
+	err = sendAndAsk(cmd, f, params, func() error {
+		u := f.Upload(cmd.ErrOrStderr())
+		defer u.Progress.Finish()
+		return c.Post(cmd.Context(), path+"?"+queryFromFlags(params).Encode(), "application/octet-stream", u, result)
+	})
 	if broken, ok := errors.AsType[*client.InterruptedError](err); ok {
 		return "", fmt.Errorf("%w\nrepeat the command; nothing is booked twice", broken)
 	}

@@ -196,9 +196,14 @@ func (i *Input) BaseName() string {
 }
 
 // Upload returns the input as a request body and starts displaying progress on errOut. The caller
-// must call Progress.Finish on the result.
+// must call Progress.Finish on the result. A regular file can be uploaded more than once.
 func (i *Input) Upload(errOut io.Writer) *Upload {
-	return &Upload{src: i, name: i.BaseName(), size: i.Size, Progress: StartProgress(errOut, "bytes sent", max(i.Size, 0))}
+	var src io.Reader = i
+	if f, ok := i.ReadCloser.(*os.File); ok && i.Size >= 0 {
+		// An upload that the node has refused may still be reading when the file is sent again.
+		src = io.NewSectionReader(f, 0, i.Size)
+	}
+	return &Upload{src: src, name: i.BaseName(), size: i.Size, Progress: StartProgress(errOut, "bytes sent", max(i.Size, 0))}
 }
 
 // Rewindable returns the input as a seekable file. If the input is not a regular file, Rewindable
