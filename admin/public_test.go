@@ -82,3 +82,17 @@ func TestExpiredLinkStartsNoSession(t *testing.T) {
 		}
 	}
 }
+
+// signInPublicly posts body to the session route of the public console.
+func (a *testServer) signInPublicly(body string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	a.server.ServePublic(w, httptest.NewRequest("POST", "/v1/session", strings.NewReader(body)), link.ConsolePath, &waitRecorder{})
+	return w
+}
+
+func TestStrangersCannotSendLargeBodies(t *testing.T) {
+	body := `{"token":[` + strings.Repeat("0,", 10_000) + `0]}`
+	if got := newTestServer(t).signInPublicly(body); got.Code != http.StatusRequestEntityTooLarge {
+		t.Errorf("signing in with %d bytes: got %d %s, want 413", len(body), got.Code, got.Body)
+	}
+}

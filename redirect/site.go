@@ -94,9 +94,16 @@ func (s *Server) siteBase(r *request) string {
 // writesToSite reports whether a request has a method that only the site accepts for its path.
 func writesToSite(h *fasthttp.RequestHeader) bool { return changesSiteSession(h) || writesToConsole(h) }
 
-// changesSiteSession reports whether a request would sign a partner in or out, if it were for the site.
+// changesSiteSession reports whether a request would sign someone in or out, if it were for the site.
 func changesSiteSession(h *fasthttp.RequestHeader) bool {
-	return (h.IsPost() || h.IsDelete()) && string(bytes.TrimPrefix(h.RequestURI(), []byte(link.PartnerPagePath))) == pathSiteSession
+	if !h.IsPost() && !h.IsDelete() {
+		return false
+	}
+	switch string(h.RequestURI()) {
+	case pathSiteSession, link.PartnerPagePath + pathSiteSession, link.ConsolePath + pathSiteSession:
+		return true
+	}
+	return false
 }
 
 // writesToConsole reports whether a request would change something through the console, if it were for the site.

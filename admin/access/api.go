@@ -88,7 +88,7 @@ func (a *API) Routes() []route.Route {
 		Needs:      route.Anyone,
 		Reach:      route.PartnerPage,
 		ViaReplica: true,
-		Body:       route.JSON(route.MiB),
+		Body:       route.JSON(route.MaxOpenBody),
 		Handle:     a.signIn,
 	}, {
 		Pattern:      "GET /v1/session",

@@ -126,6 +126,10 @@ const (
 // MiB is the limit of most JSON bodies.
 const MiB = 1 << 20
 
+// MaxOpenBody is the limit for the body of a route that needs no credential. Parsing JSON takes many times its
+// size in memory. A token can't be longer than this, because it must fit in a header too.
+const MaxOpenBody = 16 << 10
+
 // JSON describes a body of at most limit bytes, which is read into memory.
 func JSON(limit int64) Body { return Body{kind: bufferedBody, limit: limit} }
 
@@ -144,6 +148,8 @@ func (t *Route) validate() error {
 		return errors.New("the field Needs is required")
 	case t.Handle == nil:
 		return errors.New("the field Handle is required")
+	case t.Needs.open && (t.Body.kind == streamedBody || t.Body.limit > MaxOpenBody):
+		return errors.New("a route that needs no credential may take at most MaxOpenBody bytes")
 	case t.Endless && t.Reach != AdminPort:
 		return errors.New("only the admin port has endless streams")
 	case t.Reach == PartnerPage && !t.Needs.open && (t.PartnerNeeds.IsZero() || t.method() != http.MethodGet):
