@@ -84,6 +84,9 @@ func (s *Server) Serve(r *redirect.SiteRequest) redirect.SiteResponse {
 	if w.tooLarge {
 		w = refusal(api.KindTooLarge, "the result is larger than 8 MiB; select less, or have the file exported on the admin port")
 	}
+	if !t.admitResponse(w.body.Cap()) {
+		w = retryLater(time.Second, busy)
+	}
 	w.header.Del("Content-Length") // It is derived from the body.
 	if r.Base == "" {              // A host with links has its own setting for this.
 		w.header.Set("Strict-Transport-Security", "max-age=31536000")

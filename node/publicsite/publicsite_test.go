@@ -87,6 +87,36 @@ func TestUnsentResponsesAreLimited(t *testing.T) {
 	})
 }
 
+func TestUnsentFilesAreLimited(t *testing.T) {
+	const size = 1 << 20
+	files := map[string][]byte{"/openapi.yaml": make([]byte, size), "/": make([]byte, 2000), "/v1/clicks": make([]byte, size)}
+	s := New(nil)
+	s.Handler = func(w http.ResponseWriter, r *http.Request, _ string, turn api.Turn) {
+		if r.URL.Path == "/v1/clicks" && (turn.Enqueue(r.Context(), "mia") != nil || turn.Begin(r.Context()) != nil) {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+		w.Write(files[r.URL.Path])
+	}
+	var unread []redirect.SiteResponse
+	for i := range 100 {
+		if response := request(s, partner(i), "/openapi.yaml"); response.Status == 200 {
+			unread = append(unread, response)
+		}
+	}
+	if want := maxUnsentToStrangers / size; len(unread) != want {
+		t.Errorf("%d files are in memory, want %d", len(unread), want)
+	}
+	for _, target := range []string{"/", "/v1/clicks"} {
+		if got := get(s, partner(200), target).Status; got != 200 {
+			t.Errorf("while strangers don't read, %s got %d", target, got)
+		}
+	}
+	unread[0].Done()
+	if got := get(s, partner(200), "/openapi.yaml").Status; got != 200 {
+		t.Errorf("after a file has been read, the next one got %d", got)
+	}
+}
+
 func TestRateIsLimitedPerNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newServer(func(http.ResponseWriter, *http.Request) {})

@@ -14,6 +14,12 @@ const (
 	maxPerCaller = 32
 	// maxUnsent is the total size in bytes of unsent results above which no further query runs.
 	maxUnsent = 64 << 20
+	// maxUnsentToStrangers limits the unsent responses to requests without a credential, in bytes. It is separate,
+	// so that strangers can't keep queries from running.
+	maxUnsentToStrangers = 16 << 20
+	// smallResponse is the size up to which a response to a stranger is always sent, so that the pages and their
+	// compressed files still load. It is about what a connection's buffers take anyway.
+	smallResponse = 16 << 10
 )
 
 // A scheduler shares the slots for queries fairly. Each caller has its own queue, and only the first
@@ -22,6 +28,8 @@ const (
 type scheduler struct {
 	slots  chan struct{} // semaphore for the running queries
 	unsent atomic.Int64  // bytes of the results that are being sent
+
+	unsentToStrangers atomic.Int64
 
 	mu     sync.Mutex
 	queues map[string]*queue // by caller
@@ -43,6 +51,7 @@ type turn struct {
 	queue            *queue // nil unless Enqueue has accepted the request
 	isFirst, hasSlot bool
 	unsent           int64
+	unsentToStranger int64
 }
 
 // Enqueue waits until the caller's earlier queries have been sent.
@@ -73,10 +82,25 @@ func (t *turn) finish(size int) {
 	}
 }
 
+// admitResponse reports whether a response of the given size may be kept until it has been sent. It counts a large
+// response to a stranger as unsent.
+func (t *turn) admitResponse(size int) bool {
+	if t.caller != "" || size <= smallResponse {
+		return true
+	}
+	if t.scheduler.unsentToStrangers.Add(int64(size)) > maxUnsentToStrangers {
+		t.scheduler.unsentToStrangers.Add(-int64(size))
+		return false
+	}
+	t.unsentToStranger = int64(size)
+	return true
+}
+
 // end releases everything that t holds. It must be called once.
 func (t *turn) end() {
 	t.finish(0)
 	t.scheduler.unsent.Add(-t.unsent)
+	t.scheduler.unsentToStrangers.Add(-t.unsentToStranger)
 	if t.isFirst {
 		<-t.queue.first
 	}
