@@ -56,7 +56,9 @@ func TestPartnerWaitsForAnIndexBeforeTakingASlot(t *testing.T) {
 func TestExpiredLinkStartsNoSession(t *testing.T) {
 	for age, want := range map[time.Duration]int{session.LinkLifetime - time.Second: 200, session.LinkLifetime: 401} {
 		var earlier session.Service
-		a := newTestServer(t, func(o *options) { earlier = *o.Sessions })
+		a := newTestServer(t, func(o *options) {
+			earlier = session.Service{Store: o.Sessions.Store, Used: o.Sessions.Used, Ended: o.Sessions.Ended}
+		})
 		earlier.Now = func() time.Time { return testTime.Add(-age) }
 		body := func() string {
 			secret, _, _, err := earlier.NewLink(session.AdminOwner("a", rootToken))
@@ -94,5 +96,34 @@ func TestStrangersCannotSendLargeBodies(t *testing.T) {
 	body := `{"token":[` + strings.Repeat("0,", 10_000) + `0]}`
 	if got := newTestServer(t).signInPublicly(body); got.Code != http.StatusRequestEntityTooLarge {
 		t.Errorf("signing in with %d bytes: got %d %s, want 413", len(body), got.Code, got.Body)
+	}
+}
+
+func TestPostbackTokenCannotSignInPublicly(t *testing.T) {
+	a := newTestServer(t)
+	for scope, want := range map[string]int{"postback": 401, "reports:read": 200, "links:write": 200, "manage": 200} {
+		if got := a.signInPublicly(fmt.Sprintf(`{"token":%q}`, a.token(scope))); got.Code != want {
+			t.Errorf("a token with the scope %s: got %d %s, want %d", scope, got.Code, got.Body, want)
+		}
+	}
+}
+
+func TestOneTokenStartsALimitedNumberOfSessions(t *testing.T) {
+	a := newTestServer(t)
+	body := fmt.Sprintf(`{"token":%q}`, a.token("links:read"))
+	for i := range 200 {
+		if got := a.signInPublicly(body); got.Code != 200 {
+			t.Fatalf("sign-in %d: got %d %s", i+1, got.Code, got.Body)
+		}
+	}
+	before := a.store.AppliedIndex()
+	if got := a.signInPublicly(body); got.Code != 429 || got.Header().Get("Retry-After") != "300" {
+		t.Errorf("one sign-in too many: got %d with the header %v, want 429 and a wait of 300 s", got.Code, got.Header())
+	}
+	if after := a.store.AppliedIndex(); after != before {
+		t.Errorf("the refused sign-in made %d writes", after-before)
+	}
+	if got := a.signInPublicly(fmt.Sprintf(`{"token":%q}`, a.token("links:read"))); got.Code != 200 {
+		t.Errorf("another token: got %d %s", got.Code, got.Body)
 	}
 }

@@ -181,11 +181,15 @@ func (a *API) verifyToken(r *http.Request, token string, how presentation) (by r
 	} else if how != asBearer {
 		by = a.verifySession(r.Context(), token, how == toSignIn)
 	}
-	if by.ID == "" || route.OnPublicConsole(r) && by.Partner() != "" {
+	if by.ID == "" || route.OnPublicConsole(r) && !usesConsole(by) {
 		return route.Caller{}, "unknown"
 	}
 	return by, ""
 }
+
+// usesConsole reports whether the public console is meant for p. Partners have their own page, and a token that
+// can only report conversions belongs to a program.
+func usesConsole(p route.Caller) bool { return p.Partner() == "" && p.Meets(route.ReadAny) }
 
 func (a *API) isAdminToken(r *http.Request, token string) bool {
 	return !route.OnPublicConsole(r) && a.AdminTokens.Contains(token)

@@ -162,6 +162,8 @@ func (a *API) requestSession(r *route.Request, leader, token string) (started st
 		return started, err
 	case res.Status == http.StatusUnauthorized:
 		return started, api.NewProblem(api.KindUnauthorized, "the link or token has been used, revoked or refused")
+	case res.Status == http.StatusTooManyRequests:
+		return started, api.NewProblem(api.KindTooManyRequests, "this token has started too many sessions; try again in a few minutes").Retry(time.Minute)
 	case res.Status != http.StatusOK || json.Unmarshal(res.Body, &started) != nil || started.Secret == "":
 		return started, api.NewProblem(api.KindNoLeader, "node %q could not start a session (status %d)", leader, res.Status).Retry(time.Second)
 	}

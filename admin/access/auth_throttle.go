@@ -17,7 +17,7 @@ const (
 
 // An authThrottle limits the failed authentication attempts of each client, and the log lines about them.
 type authThrottle struct {
-	failures ratelimit.Limiter
+	failures ratelimit.Limiter[netip.Prefix]
 
 	mu         sync.Mutex
 	lastLogged time.Time // when a failure was last logged

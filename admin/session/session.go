@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"turnout/api"
+	"turnout/internal/ratelimit"
 	"turnout/internal/retry"
 	"turnout/raftstore"
 )
@@ -29,6 +30,11 @@ const (
 	LinkLifetime = 15 * time.Minute
 	// maxPerOwner limits the sessions of one owner, and likewise its links.
 	maxPerOwner = 50
+
+	// An owner may create creationBurst sessions and links at once, and then one in each creationInterval. Each is
+	// a write, and all nodes remember for a month that it has ended.
+	creationBurst    = 200
+	creationInterval = 5 * time.Minute
 
 	sweepInterval = 2 * time.Second
 )
@@ -52,7 +58,7 @@ type Times interface {
 	Flush(ctx context.Context)
 }
 
-// A Service manages the sessions of a cluster. All fields are required. It is safe for concurrent use.
+// A Service manages the sessions of a cluster. All exported fields are required. It is safe for concurrent use.
 type Service struct {
 	NodeID   string
 	Store    Store
@@ -62,6 +68,8 @@ type Service struct {
 	Used        Times // when each session was last used
 	Ended       Times // the sessions that have been ended, until they would have expired
 	Now         func() time.Time
+
+	creations ratelimit.Limiter[Owner] // counted by the leader
 }
 
 // A Session is a signed-in browser, or a sign-in link that hasn't been used yet.
@@ -142,6 +150,9 @@ func (s *Service) End(ctx context.Context, ids ...string) {
 
 // NewLink returns the secret of a new sign-in link, and the index of its write. It must be called on the leader.
 func (s *Service) NewLink(owner Owner) (secret string, expires time.Time, index uint64, err error) {
+	if err := s.countCreation(owner); err != nil {
+		return "", time.Time{}, 0, err
+	}
 	expires = s.Now().Add(LinkLifetime).UTC().Truncate(time.Second)
 	secret, index, err = s.create(owner, raftstore.ScopeSignInLink, "", expires)
 	return secret, expires, index, err
@@ -150,6 +161,9 @@ func (s *Service) NewLink(owner Owner) (secret string, expires time.Time, index 
 // Start returns the secret of a new session, and the index of its write. If link is not empty, it is the ID of the
 // link that the session replaces, and the error may be [ErrUsed]. Start must be called on the leader.
 func (s *Service) Start(owner Owner, link, userAgent string) (secret string, index uint64, err error) {
+	if err := s.countCreation(owner); err != nil {
+		return "", 0, err
+	}
 	if link != "" {
 		if err := s.delete(link); errors.Is(err, raftstore.ErrNotFound) {
 			return "", 0, ErrUsed
@@ -158,6 +172,16 @@ func (s *Service) Start(owner Owner, link, userAgent string) (secret string, ind
 		}
 	}
 	return s.create(owner, raftstore.ScopeSession, describeDevice(userAgent), time.Time{})
+}
+
+// countCreation returns a problem if owner has created too many sessions and links lately.
+func (s *Service) countCreation(owner Owner) error {
+	wait := s.creations.Take(owner, creationInterval, creationBurst*creationInterval, s.Now())
+	if wait == 0 {
+		return nil
+	}
+	return api.NewProblem(api.KindTooManyRequests, "a token can start %d sessions and sign-in links at once, and then one every %.0f minutes",
+		creationBurst, creationInterval.Minutes()).Retry(wait)
 }
 
 // create stores a session or link. It first deletes those that expired long ago, and the owner's oldest ones if there

@@ -12,10 +12,10 @@ const maxClients = 16384
 
 // A Limiter gives each client a budget of time that refills continuously, and that each action uses up a part of.
 // With a budget of a minute and a cost of a second, a client may act 60 times at once, and then once a second.
-// The zero value is ready to use.
-type Limiter struct {
+// Key identifies a client. The zero value is ready to use.
+type Limiter[Key comparable] struct {
 	mu     sync.Mutex
-	fullAt map[netip.Prefix]time.Time // when each client's budget will be full again
+	fullAt map[Key]time.Time // when each client's budget will be full again
 }
 
 // Client returns the network that counts as one client: an IPv4 address, or an IPv6 /64. It returns the zero
@@ -28,7 +28,7 @@ func Client(addr netip.Addr) netip.Prefix {
 
 // Take uses up cost from the client's budget. If too little is left, it takes nothing and returns how long the
 // client must wait.
-func (l *Limiter) Take(client netip.Prefix, cost, budget time.Duration, now time.Time) (wait time.Duration) {
+func (l *Limiter[Key]) Take(client Key, cost, budget time.Duration, now time.Time) (wait time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	fullAt, known := l.fullAt[client]
@@ -44,7 +44,7 @@ func (l *Limiter) Take(client netip.Prefix, cost, budget time.Duration, now time
 }
 
 // Refund reverses a successful call to Take.
-func (l *Limiter) Refund(client netip.Prefix, cost time.Duration) {
+func (l *Limiter[Key]) Refund(client Key, cost time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if fullAt, known := l.fullAt[client]; known {
@@ -54,9 +54,9 @@ func (l *Limiter) Refund(client netip.Prefix, cost time.Duration) {
 
 // makeRoom forgets clients if the table is full: first those whose budget is full, then arbitrary ones. It frees
 // at least a quarter of the table, to amortize the cost of the scan.
-func (l *Limiter) makeRoom(now time.Time) {
+func (l *Limiter[Key]) makeRoom(now time.Time) {
 	if l.fullAt == nil {
-		l.fullAt = map[netip.Prefix]time.Time{}
+		l.fullAt = map[Key]time.Time{}
 	}
 	if len(l.fullAt) < maxClients {
 		return

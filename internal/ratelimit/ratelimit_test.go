@@ -9,7 +9,7 @@ import (
 var start = time.Date(2026, 11, 20, 7, 30, 0, 0, time.UTC)
 
 func TestBudgetRefills(t *testing.T) {
-	var l Limiter
+	var l Limiter[netip.Prefix]
 	client := Client(netip.MustParseAddr("192.0.2.1"))
 	take := func(after, want time.Duration) {
 		t.Helper()
@@ -38,7 +38,7 @@ func TestClient(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
-	var l Limiter
+	var l Limiter[netip.Prefix]
 	for i := range 3 * maxClients {
 		l.Take(Client(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)})), time.Second, time.Minute, start)
 	}

@@ -54,7 +54,7 @@ type Server struct {
 
 	store    Store
 	now      func() time.Time
-	limiter  ratelimit.Limiter
+	limiter  ratelimit.Limiter[netip.Prefix]
 	requests atomic.Int64 // number of requests in progress
 	queries  *scheduler   // for the requests that read links, reports or sales
 }
