@@ -96,3 +96,6 @@ func (s *Server) Overwhelm(ctx context.Context) {
 		port.Rejected()
 	}
 }
+
+// DelayDeadlineChecks keeps the event loops from waking up to check deadlines. It must be called before Serve.
+func (s *Server) DelayDeadlineChecks() { s.conns.slack = time.Hour }

@@ -320,6 +320,9 @@ func (l *loop) closeExpired(now time.Time) {
 func (l *loop) serveReady(uintptr) bool {
 	for served := 0; served < yieldAfter; {
 		n := waitForEvents(l.epoll, l.events)
+		// Data that arrives between a poll and turning notifications on may not be reported, so the loop waits
+		// only after a poll that began with them on.
+		notified := !l.muted
 		l.setNotify(n < 2 && l.waiting.Len() == 0)
 		if full := n == maxEvents; full != l.saturated.Load() {
 			l.saturated.Store(full)
@@ -335,7 +338,7 @@ func (l *loop) serveReady(uintptr) bool {
 			l.startHandshake()
 			served += handshakeWeight
 		}
-		if !l.muted && l.waiting.Len() == 0 {
+		if notified && !l.muted && l.waiting.Len() == 0 {
 			return false
 		}
 		served += n

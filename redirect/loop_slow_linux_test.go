@@ -4,11 +4,15 @@ package redirect_test
 
 import (
 	"context"
+	"flag"
+	"math/rand/v2"
+	"net"
 	"runtime"
 	"testing"
 	"time"
 
 	"turnout/internal/testwait"
+	"turnout/raftstore/table"
 	"turnout/redirect"
 )
 
@@ -58,5 +62,47 @@ func TestShutdownWithBusyLoop(t *testing.T) {
 	}
 	if err := <-done; err != nil {
 		t.Error(err)
+	}
+}
+
+var bursts = flag.Int("bursts", 20_000, "number of bursts in TestNoRequestWaitsForAWakeUp")
+
+// Three requests make a loop turn its notifications off. A fourth, which arrives just as the loop turns them on
+// again, must be served although nothing else wakes the loop.
+func TestNoRequestWaitsForAWakeUp(t *testing.T) {
+	n := &node{t: t, table: table.New()}
+	n.put(newLink("a", "https://t.example/"))
+	var err error
+	if n.Server, err = redirect.New(redirect.Options{}, n.table, &discardLog{}); err != nil {
+		t.Fatal(err)
+	}
+	n.DelayDeadlineChecks()
+	n.addr = n.serve(n.Serve)
+	var conns [4]net.Conn
+	for i := range conns {
+		if conns[i], err = net.Dial("tcp", n.addr); err != nil {
+			t.Fatal(err)
+		}
+		defer conns[i].Close()
+	}
+	get := []byte(request("GET", "/a"))
+	response := make([]byte, 4096)
+	random := rand.New(rand.NewPCG(1, 2))
+	for burst := range *bursts {
+		for i, conn := range conns {
+			if i == len(conns)-1 {
+				for until := time.Now().Add(time.Duration(random.Int64N(60_000))); time.Now().Before(until); {
+				}
+			}
+			if _, err := conn.Write(get); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i, conn := range conns {
+			conn.SetReadDeadline(time.Now().Add(testTimeout))
+			if _, err := conn.Read(response); err != nil {
+				t.Fatalf("burst %d, request %d: %v", burst+1, i+1, err)
+			}
+		}
 	}
 }
