@@ -36,7 +36,7 @@ func TestOnlyPostbacksHaveBodies(t *testing.T) {
 		{"a form that asks first", "POST /_/postback HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n", 100, ""},
 		{"a long form that asks first", "POST /_/postback HTTP/1.1\r\nHost: h\r\nContent-Length: 65537\r\nExpect: 100-continue\r\n\r\n", 413, ""},
 		{"a chunked form that asks first", "POST /_/postback HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n", 100, ""},
-		{"an old client that asks first", "POST /_/postback HTTP/1.0\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n", 417, ""},
+		{"an old client that asks first", "POST /_/postback HTTP/1.0\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n12345", 404, ""},
 		{"asking for more", "POST /_/postback HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nExpect: 200-ok\r\n\r\n12345", 404, ""},
 		{"asking first elsewhere", "POST /_/postback/ HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n", 405, "GET, HEAD"},
 		{"a body on GET", "GET /_/postback HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\nx", 400, ""},

@@ -71,7 +71,7 @@
 //	408  head not received in time
 //	413  postback body longer than 64 KiB
 //	414  Location longer than MaxLocation because of the visitor's query
-//	417  Expect header, except on a postback, which gets 100 Continue
+//	417  Expect header in HTTP/1.1, except on a postback, which gets 100 Continue
 //	431  head larger than the read buffer
 //	505  HTTP version other than 1.0 and 1.1
 package redirect

@@ -125,14 +125,14 @@ func faultOf(ctx *fasthttp.RequestCtx, c *conn, err error) fault {
 	return faultMalformed
 }
 
-// handleExpect is called by fasthttp for a request with "Expect: 100-continue". It allows only
+// handleExpect is called by fasthttp for an HTTP/1.1 request with "Expect: 100-continue". It allows only
 // postbacks and events with a body of acceptable size to continue.
 func (s *Server) handleExpect(ctx *fasthttp.RequestCtx) int {
 	c, f := connOf(ctx), faultExpect
 	switch h := &ctx.Request.Header; {
 	case !methodAllowed(h):
 		f = faultMethod
-	case !acceptsBody(h) || !h.IsHTTP11(): // 100 Continue does not exist in HTTP/1.0
+	case !acceptsBody(h):
 	case h.ContentLength() > maxPostbackBody && !s.largeBodies.holds(h):
 		f = s.longBodyFault(h)
 	default:

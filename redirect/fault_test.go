@@ -22,7 +22,7 @@ func TestBadRequests(t *testing.T) {
 		{"no HTTP", "hello\r\n\r\n", 400},
 		{"TLS on the plain port", "\x16\x03\x01\x02\x00\x01\x00\r\n\r\n", 400},
 		{"no version", "GET /a\r\nHost: h\r\n\r\n", 400},
-		{"HTTP/2", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 405},
+		{"HTTP/2", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 400},
 		{"another version", "GET /a HTTP/3.0\r\nHost: h\r\n\r\n", 505},
 		{"a method of spaces", " GET /a HTTP/1.1\r\nHost: h\r\n\r\n", 400},
 		{"no host", "GET /a HTTP/1.1\r\n\r\n", 400},

@@ -247,7 +247,7 @@ func TestMetrics(t *testing.T) {
 	n.get("/a")
 	n.get("/none")
 	n.get("/_/healthz")
-	n.dial().send(request("GET", "*")).readHead()
+	n.dial().send(request("GET", "ftp://h/a")).readHead()
 	problems, err := testutil.CollectAndLint(n)
 	if err != nil || len(problems) > 0 {
 		t.Errorf("lint: %v, %v", problems, err)
