@@ -78,17 +78,19 @@ func TestNoRequestWaitsForAWakeUp(t *testing.T) {
 	}
 	n.DelayDeadlineChecks()
 	n.addr = n.serve(n.Serve)
-	var conns [4]net.Conn
-	for i := range conns {
-		if conns[i], err = net.Dial("tcp", n.addr); err != nil {
-			t.Fatal(err)
-		}
-		defer conns[i].Close()
-	}
 	get := []byte(request("GET", "/a"))
 	response := make([]byte, 4096)
 	random := rand.New(rand.NewPCG(1, 2))
+	var conns [4]net.Conn
 	for burst := range *bursts {
+		if burst%5000 == 0 { // before the server's limit of requests for a connection
+			for i := range conns {
+				if conns[i], err = net.Dial("tcp", n.addr); err != nil {
+					t.Fatal(err)
+				}
+				defer conns[i].Close()
+			}
+		}
 		for i, conn := range conns {
 			if i == len(conns)-1 {
 				for until := time.Now().Add(time.Duration(random.Int64N(60_000))); time.Now().Before(until); {
