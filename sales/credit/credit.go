@@ -96,7 +96,7 @@ type Click struct {
 	Lost bool // the details will never be found
 }
 
-// Attribute returns the attribution of c. If its details are unknown, but not lost, the result has a partner only
+// Attribute returns the attribution of c. If its details are unknown, the result has a partner only
 // if no parameter could change the choice.
 func (r *Rules) Attribute(c *Click) (conversions.Attribution, error) {
 	a := r.describe(&c.Details)
@@ -112,9 +112,6 @@ func (r *Rules) Attribute(c *Click) (conversions.Attribution, error) {
 	a.Partner = certain(found, &c.Details)
 	if c.Lost && r.doubts && r.anyEarns(found) {
 		a.Doubts |= conversions.ClickLost
-		if len(found) == 1 {
-			a.Partner = found[0].Name
-		}
 	}
 	if past.Unsure && a.Partner != "" {
 		a.Doubts |= conversions.UnknownEdits

@@ -41,3 +41,11 @@ func parametersOf(origin []byte) map[string]string {
 	}
 	return params
 }
+
+// isContested reports whether a click on the link of e can belong to another partner than the named one, depending
+// on its parameters.
+func (s *Sender) isContested(name string, e *conversions.Entry) bool {
+	claim, l := partners.ClaimOf(s.Partners.Partners(), name), &link.Link{Slug: e.Slug, Tags: e.Tags}
+	withoutParameters := func(params map[string]string) bool { return len(params) == 0 }
+	return claim != nil && claim.OwnsClick(l, withoutParameters) && !claim.OwnsAllClicks(l)
+}

@@ -149,7 +149,8 @@ func (r *router) selectPartners(v *partners.Unrouted, lookup attribution.Result)
 		case len(p.Params) > 0 && (lookup.Unavailable || earlierDeferred):
 			routing.Defer = !v.Deferred
 			routing.Lost = v.Deferred
-		case len(p.Params) > 0 && lookup.Origin == nil:
+		case len(p.Params) > 0 && lookup.Origin == nil,
+			p.Commission != nil && lookup.Origin == nil && !lookup.Unavailable && entry != nil && entry.Partner == "" && r.isContested(name, entry):
 			routing.Lost = true
 		case matchesParams(params, p.Params):
 			routing.To = append(routing.To, name)

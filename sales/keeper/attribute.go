@@ -149,11 +149,12 @@ func (k *Keeper) lookup(rules *credit.Rules, u conversions.Unattributed, found a
 	if v.Attribution, err = rules.Attribute(&c); err != nil || u.Order.Coupon == "" {
 		return v, err
 	}
-	// A coupon counts if the click had no partner.
+	// A coupon counts if the click had no partner. A lost click that may have had one leaves that open.
 	late := v.Doubts&conversions.LatePartner != 0
 	switch {
 	case v.Retry && late:
 		v.Partner, v.Doubts = "", 0
+	case v.Partner == "" && v.Doubts&conversions.ClickLost != 0:
 	case !v.Retry && (v.Partner == "" || late):
 		var owner string
 		if owner, err = k.Partners.CouponOwner(u.Order.Coupon, u.Time()); owner != "" {

@@ -75,7 +75,7 @@ func TestLookupChoosesPartnerAndRetry(t *testing.T) {
 		{"missing", "ben", time.Time{}, attribution.Result{}, conversions.Lookup{Retry: true, MissingSince: noon}},
 		{"missing for long", "ben", noon.Add(-missingTimeout), attribution.Result{}, conversions.Lookup{MissingSince: noon.Add(-missingTimeout)}},
 		{"lost, with a certain partner", "anna", noon.Add(-missingTimeout), attribution.Result{}, lost("anna")},
-		{"lost, with one possible partner", "eve", noon.Add(-missingTimeout), attribution.Result{}, lost("eve")},
+		{"lost, with one possible partner", "eve", noon.Add(-missingTimeout), attribution.Result{}, lost("")},
 		{"lost, with two possible partners", "shared", noon.Add(-missingTimeout), attribution.Result{}, lost("")},
 	} {
 		e := &conversions.Entry{Versions: []conversions.EntryVersion{{}}}
