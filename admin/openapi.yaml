@@ -5288,7 +5288,7 @@ components:
         review: {type: string, enum: ['', pending, approved, rejected], description: Empty unless the sale is or was held for review}
         review_reasons:
           type: array
-          items: {type: string, enum: [invalid_click, late_partner, click_lost, unknown_edits, before_connection, not_refunded, same_number, self_referral]}
+          items: {type: string, enum: [invalid_click, late_partner, click_lost, unknown_edits, before_connection, not_refunded, same_number, self_referral, before_restore]}
           description: |
             Empty for the token of a partner.
             Why a commission for the conversion needs or needed a review: the click was invalid; its link or coupon had no partner

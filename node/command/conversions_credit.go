@@ -20,6 +20,7 @@ var reviewReasons = map[string]string{
 	"not_refunded":      "the order was canceled, but the store has reported no refund",
 	"same_number":       "a sale with this order number but another amount was added by hand",
 	"self_referral":     "the buyer gave the partner's own email address",
+	"before_restore":    "the sale may have been paid between a backup and its restore",
 }
 
 // withAction appends an element to the path of a conversion, which may have a query.

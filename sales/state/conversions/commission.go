@@ -81,6 +81,18 @@ func (e *Entry) firstSale() *EntryVersion {
 	return nil
 }
 
+// orderTime returns when the order of e was placed, or else when e became a sale. The payment of a renewal can arrive
+// weeks after its period has begun.
+func (e *Entry) orderTime() time.Time {
+	if e.Order.Placed != 0 {
+		return e.Order.placedAt()
+	}
+	if sale := e.firstSale(); sale != nil {
+		return sale.Time
+	}
+	return e.Time()
+}
+
 // setCommission sets e.Commission if e has just become a sale or got its partner, and calculates the
 // commission of each version. old is the stored entry, or nil.
 func (l *ledgerTx) setCommission(old, e *Entry) error {
@@ -112,7 +124,7 @@ func (l *ledgerTx) setCommission(old, e *Entry) error {
 	if c == nil && (old == nil || old.Commission == nil) {
 		return nil
 	}
-	earns := c != nil && sale != nil && c.Decision != Declined && (e.FirstOrder.IsZero() || c.CoversRenewal(e.FirstOrder, sale.Time))
+	earns := c != nil && sale != nil && c.Decision != Declined && (e.FirstOrder.IsZero() || c.CoversRenewal(e.FirstOrder, e.orderTime()))
 	e.Versions = slices.Clone(e.Versions) // e may share them with old.
 	hadRevenue := false
 	for i := range e.Versions {

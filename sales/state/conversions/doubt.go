@@ -24,6 +24,9 @@ const (
 	SameNumber
 	// SelfReferral means that the buyer gave an email address of the sale's partner.
 	SelfReferral
+	// BeforeRestore means that the sale may have been booked and paid between a backup and its restore. It is set
+	// from [module.LevelAccounts] on.
+	BeforeRestore
 
 	// orderDoubts are the doubts that remain when a person chooses the partner.
 	orderDoubts = NotRefunded | SameNumber
@@ -31,7 +34,9 @@ const (
 	clickDoubts = LatePartner | ClickLost | UnknownEdits
 )
 
-var doubtNames = [...]string{"late_partner", "click_lost", "unknown_edits", "before_connection", "not_refunded", "same_number", "self_referral"}
+var doubtNames = [...]string{
+	"late_partner", "click_lost", "unknown_edits", "before_connection", "not_refunded", "same_number", "self_referral", "before_restore",
+}
 
 // level returns the command level that a command with the attribution a needs.
 func (a *Attribution) level() uint64 {

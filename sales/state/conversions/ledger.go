@@ -177,6 +177,9 @@ func (l *ledgerTx) flush() error {
 // conversion's record in Bucket.
 func (l *ledgerTx) put(old, e *Entry) error {
 	e.checkSelfReferral()
+	if err := l.checkRestore(old, e); err != nil {
+		return err
+	}
 	if err := l.setCommission(old, e); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package conversions
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"slices"
 	"strings"
 	"time"
@@ -18,14 +19,21 @@ type Order struct {
 	Coupon string // a partner's coupon that the buyer used; may be empty
 	// BoughtBy has the partners whose email address the buyer gave. It is set only from [module.LevelCredit] on.
 	BoughtBy PartnerSet
+	// Placed is when the order was placed, in Unix seconds. It is set only from [module.LevelAccounts] on.
+	Placed int64
 }
+
+func (o *Order) placedAt() time.Time { return time.Unix(o.Placed, 0).UTC() }
 
 func (o *Order) append(dst []byte) []byte {
 	dst = record.AppendString(record.AppendString(record.AppendString(dst, o.Store), o.Number), o.Coupon)
-	if o.BoughtBy == "" {
-		return dst
+	if o.BoughtBy != "" || o.Placed != 0 {
+		dst = record.AppendString(dst, string(o.BoughtBy))
 	}
-	return record.AppendString(dst, string(o.BoughtBy))
+	if o.Placed != 0 {
+		dst = binary.AppendVarint(dst, o.Placed)
+	}
+	return dst
 }
 
 // readOrder reads an Order, which must be the end of its record.
@@ -33,6 +41,9 @@ func readOrder(d *record.Decoder) Order {
 	o := Order{Store: d.String("store"), Number: d.String("order number"), Coupon: d.String("coupon")}
 	if len(d.Rest()) > 0 {
 		o.BoughtBy = PartnerSet(d.String("partners"))
+	}
+	if len(d.Rest()) > 0 {
+		o.Placed = d.Varint("time of the order")
 	}
 	return o
 }

@@ -49,3 +49,10 @@ func (v view) restoreSince(partner string, m Month) (r *Restore, err error) {
 	}
 	return r, nil
 }
+
+// RestoredAt returns the time of the latest restore, or the zero time if there was none.
+func RestoredAt(tx *module.Tx) (time.Time, error) {
+	var r Restore
+	err := viewOf(tx.Bolt).getJSON(keyRestore, &r)
+	return r.RestoredAt, err
+}

@@ -18,7 +18,9 @@ type merger struct {
 	window time.Duration // the conversion window
 	// detailed is true if the rules of [module.LevelCredit] apply; see revenue.go.
 	detailed bool
-	assign   *Assign // nil unless that is the command
+	// corrected is true if the rules of [module.LevelAccounts] apply.
+	corrected bool
+	assign    *Assign // nil unless that is the command
 
 	// These fields describe the current update.
 	update   *Update
@@ -34,7 +36,11 @@ func (r *Registry) beginMerge(tx *module.Tx, at module.Stamp, node string, after
 	}
 	settings := tx.State.Settings()
 	rules := settings.ConversionSettings()
-	return &merger{recordTx: beginRecords(tx, at.Time), ledger: ledger, window: rules.Window(), detailed: tx.State.Level() >= module.LevelCredit}, nil
+	level := tx.State.Level()
+	return &merger{
+		recordTx: beginRecords(tx, at.Time), ledger: ledger, window: rules.Window(),
+		detailed: level >= module.LevelCredit, corrected: level >= module.LevelAccounts,
+	}, nil
 }
 
 func (m *merger) key(kind byte, id string) []byte { return recordKey(kind, m.store.Name, id) }
@@ -304,6 +310,9 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 		click = placeholder()
 	}
 	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon, BoughtBy: o.boughtBy}, credit.Partner
+	if m.corrected {
+		report.Order.Placed = o.placed.Unix()
+	}
 	var decided *conversions.Entry
 	if m.detailed {
 		report.Doubts = m.doubtsOf(o, &r.Version)

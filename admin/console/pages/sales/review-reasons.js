@@ -19,6 +19,10 @@ const reasons = {
     label: "Ordered before the store was connected",
     explain: () => "The order was placed before you connected the store, so you may have paid its commission already.",
   },
+  before_restore: {
+    label: "Possibly paid before a restore",
+    explain: () => "The order or click is older than the restore of a backup that lacks this sale, so you may have paid its commission already.",
+  },
   not_refunded: {
     label: "Canceled without a refund",
     explain: () => "The store canceled the order, but reported no refund. Check whether the buyer got the money back.",
