@@ -48,6 +48,9 @@ func (c restoreRecords) Level() uint64 { return c.bucket.info().Level }
 
 func (c putSettings) Level() uint64 {
 	s := &c.settings
+	if s.ConversionSettings().CouponWins {
+		return levelAccounts
+	}
 	if s.StatementTimeZone != "" || s.SSO != nil && slices.ContainsFunc(s.SSO.Grants, func(g link.SSOGrant) bool { return g.Email != "" }) {
 		return levelCredit
 	}

@@ -57,6 +57,8 @@ partner: body coupons headers
 partner: display_name email note payout_replaced payout_set_at
 	payout.business payout.details payout.email payout.holder payout.method
 settings: program_name program_payment_terms public_console public_partner_page sso.grants.email statement_time_zone`,
+	levelAccounts: `
+settings: conversions.coupon_wins`,
 }
 
 // A command needs exactly the level that introduced the fields that it has.

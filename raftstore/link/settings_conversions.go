@@ -34,6 +34,9 @@ type Conversions struct {
 	// each such sale replaces the previous one. The field is omitted when false because older
 	// versions reject it.
 	AddUp bool `json:"add_up,omitempty"`
+	// CouponWins gives an order to the partner of its coupon even if its click is another partner's. The field
+	// is omitted when false because older versions reject it.
+	CouponWins bool `json:"coupon_wins,omitempty"`
 	// ExchangeRates maps a currency to the value of one unit in DefaultCurrency. Reports use it to
 	// sort rows that have several currencies. The field is omitted when empty because older
 	// versions reject it.
@@ -90,6 +93,8 @@ func decodeConversions(v value, dst **Conversions) error {
 			err = v.DecodeString(&c.DefaultCurrency)
 		case "add_up":
 			err = v.DecodeBool(&c.AddUp)
+		case "coupon_wins":
+			err = v.DecodeBool(&c.CouponWins)
 		case "exchange_rates":
 			err = decodeExchangeRates(v, &c.ExchangeRates)
 		default:

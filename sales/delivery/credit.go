@@ -16,13 +16,23 @@ func (s *Sender) sendAsBooked(ctx context.Context, name string, p partners.Partn
 	if err != nil {
 		return result{message: err.Error()}
 	}
-	if e != nil && e.Assigned && !selectsClick(&p, e, b.Origin) { // The click may be another partner's.
+	if e != nil && (e.Assigned || e.ByCoupon && s.hasPartner(e, b.Origin)) && !selectsClick(&p, e, b.Origin) { // The click may be another partner's.
 		b = new(*b)
 		b.Origin = nil
 		b.Domain = ""
 		b.Slug = ""
 	}
 	return s.send(ctx, new(p.AsBooked(name, e, &b.Pending)), b)
+}
+
+// hasPartner reports whether any partner with a commission selects the click of e.
+func (s *Sender) hasPartner(e *conversions.Entry, origin []byte) bool {
+	for _, p := range s.Partners.Partners() {
+		if p.Value.Terms() != nil && selectsClick(&p.Value, e, origin) {
+			return true
+		}
+	}
+	return false
 }
 
 // selectsClick reports whether p selects the click of e, which has the given encoded origin.

@@ -32,3 +32,9 @@ func (h *Handler) ClickOfOrder(clickID string, placed, received time.Time) (c *c
 	}
 	return c, c.Domain == "", nil
 }
+
+// CouponWins reports whether an order's coupon takes precedence over another partner's click.
+func (h *Handler) CouponWins() bool {
+	settings := h.store.Settings()
+	return settings.ConversionSettings().CouponWins
+}

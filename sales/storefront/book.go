@@ -102,7 +102,7 @@ func (b *booker) book(ctx context.Context, items []*item) error {
 		case err != nil: // One such event must not hold up the others.
 			c.Event.Outcome, c.Event.Reason = salesapi.StoreEventInvalid, err.Error()
 		case c.Test:
-			c.describeTest()
+			c.describeTest(b.Clicks.CouponWins())
 		default:
 			updates, live = append(updates, c.Update), append(live, c)
 		}
@@ -181,7 +181,7 @@ func (c *credited) whyUncredited() string {
 
 // describeTest sets the outcome of an event from a store's test mode. It shows what a live event would
 // have been credited to.
-func (c *credited) describeTest() {
+func (c *credited) describeTest(couponWins bool) {
 	e, u := &c.Event, &c.Update
 	e.Outcome, e.Reason = salesapi.StoreEventTest, "test mode, so it is not counted"
 	e.Status = u.Snapshot.Status.String()
@@ -190,6 +190,9 @@ func (c *credited) describeTest() {
 	e.ClickID = u.Credit.Click.ID
 	e.Coupon = u.Credit.Coupon
 	e.Partner = cmp.Or(u.Attribution.Partner, u.Credit.Partner)
+	if couponWins {
+		e.Partner = cmp.Or(u.Credit.Partner, e.Partner)
+	}
 	// Refunds and the invoices of a subscription get their credit from other events.
 	if u.Credit.IsZero() && (len(c.problems) > 0 || u.Snapshot.Status != 0 && u.Role < stores.RoleFirst) {
 		e.Reason += "; " + c.whyUncredited()
@@ -251,7 +254,7 @@ func (c *credited) whyBooked(r *stores.Result) string {
 	switch {
 	case r.ClickID+r.Coupon == "":
 		reason = "credited by hand"
-	case r.ClickID == "":
+	case r.ClickID == "", r.Partner != "" && r.Partner == c.Update.Credit.Partner && r.Partner != c.Update.Attribution.Partner:
 		reason = "credited to the coupon " + r.Coupon
 	}
 	if r.Renewal {

@@ -42,6 +42,8 @@ type Clicks interface {
 	// ClickOfOrder returns a conversion that describes the click, or the reason why an order placed at
 	// the given time cannot be credited to it. stale is true if the result may change after CatchUp.
 	ClickOfOrder(clickID string, placed, received time.Time) (c *conversions.Conversion, stale bool, err error)
+	// CouponWins returns the setting of that name.
+	CouponWins() bool
 }
 
 // Options configures a [Receiver]. All fields are required.

@@ -107,6 +107,8 @@ func (s *shop) click(partner string, at time.Time) string {
 
 func (*shop) CatchUp() error { return nil }
 
+func (s *shop) CouponWins() bool { return s.Set.ConversionSettings().CouponWins }
+
 func (s *shop) ClickOfOrder(clickID string, placed, received time.Time) (*conversions.Conversion, bool, error) {
 	id, err := click.ParseID([]byte(clickID))
 	if err != nil || id.Time.After(placed) {

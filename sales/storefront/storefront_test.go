@@ -277,3 +277,5 @@ func (c *fakeCluster) CouponOwner(code string, _ time.Time) (string, error) {
 	name, _ := partners.ByCoupon(c.Partners(), code)
 	return name, nil
 }
+
+func (*fakeCluster) CouponWins() bool { return false }

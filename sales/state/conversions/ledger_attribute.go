@@ -172,6 +172,13 @@ func (l *ledgerTx) attribute(v *Lookup, queues []byte) error {
 		e.ByCoupon = old.ByCoupon
 		e.Assigned = true
 		e.Doubts = old.Doubts
+	case old.ByCoupon && l.tx.State.Level() >= module.LevelAccounts: // The coupon has won, whichever partner the click has.
+		e.Partner = old.Partner
+		e.ByCoupon = v.Partner != old.Partner || v.ByCoupon
+		e.Doubts = old.Doubts | v.Doubts&ClickLost
+		if v.Click != ClickUnknown {
+			e.Doubts &^= ClickLost
+		}
 	case old.Partner != "" && !guessed:
 		e.Partner, e.ByCoupon = old.Partner, old.ByCoupon // The partner was certain even without the click.
 		e.Doubts = old.Doubts | v.Doubts&ClickLost

@@ -116,6 +116,9 @@ type OrderReport struct {
 	Inherits bool
 	// Assigned is true if a person has credited the order to CouponPartner.
 	Assigned bool
+
+	// CouponWins is the setting of that name. It can be set from [module.LevelAccounts] on.
+	CouponWins bool
 }
 
 // An OrderTx books the orders of stores while one command is applied. The command must end with a call
@@ -162,11 +165,11 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 		return nil, false, err
 	}
 	if r.Order.Coupon != e.Order.Coupon && e.yieldsTo(r) {
-		changed, e.Partner = e.Partner != r.CouponPartner, r.CouponPartner
-		e.ByCoupon, e.Doubts = e.Partner != "" && !IsCouponID(e.ClickID), e.Doubts&^LatePartner
-		if r.LateCoupon {
-			e.Doubts |= LatePartner
+		former := e.Partner
+		if err := t.followCoupon(e, r); err != nil {
+			return nil, false, err
 		}
+		changed = e.Partner != former
 	}
 	doubts := e.Doubts&^NotRefunded | r.Doubts&NotRefunded
 	if prev == nil || old != nil && old.Current().Withdrawn {
@@ -202,12 +205,38 @@ func (t *OrderTx) Book(r *OrderReport) (e *Entry, changed bool, err error) {
 	return e, true, t.addVersion(&r.Conversion, v, prev, old, e)
 }
 
+// followCoupon gives e to the partner of the coupon in r. From [module.LevelAccounts] on, an order that has lost
+// its coupon returns to the partner of its click.
+func (t *OrderTx) followCoupon(e *Entry, r *OrderReport) error {
+	if r.CouponPartner == "" && e.ByCoupon && t.corrected() {
+		doubts := e.Doubts &^ clickDoubts
+		e.Attribution = r.Attribution
+		e.Doubts |= doubts
+		if e.Click != ClickUnknown || e.ID.isZero() {
+			return nil
+		}
+		return t.c.Put(t.c.ledger.index, idKey(keyFresh, e.ID), nil)
+	}
+	e.Partner = r.CouponPartner
+	e.ByCoupon = e.Partner != "" && !IsCouponID(e.ClickID)
+	e.Doubts &^= LatePartner
+	if r.LateCoupon {
+		e.Doubts |= LatePartner
+	}
+	return nil
+}
+
+// corrected reports whether the rules of [module.LevelAccounts] apply.
+func (t *OrderTx) corrected() bool { return t.c.State.Level() >= module.LevelAccounts }
+
 // yieldsTo reports whether the coupon in r decides the partner of e.
 func (e *Entry) yieldsTo(r *OrderReport) bool {
 	switch {
 	case e.Assigned, r.FollowsCoupon && e.Decided():
 		return false
 	case IsCouponID(e.ClickID):
+		return true
+	case r.CouponWins && !r.LateCoupon && r.CouponPartner != "" && r.CouponPartner != e.Partner:
 		return true
 	case e.Partner == "":
 		return e.Click != ClickUnknown // Otherwise the click may yet turn out to have a partner; see package sales/keeper.
@@ -265,7 +294,14 @@ func (t *OrderTx) attribute(e *Entry, r *OrderReport) error {
 		return nil
 	}
 	earlier, err := t.c.ledger.entriesOfClick(e.ClickID)
-	if i := slices.IndexFunc(earlier, func(o Entry) bool { return !o.Assigned && (o.Click != ClickUnknown || o.Partner != "") }); i >= 0 {
+	earlier = slices.DeleteFunc(earlier, func(o Entry) bool { return o.Assigned || o.Click == ClickUnknown && o.Partner == "" })
+	i := slices.IndexFunc(earlier, func(o Entry) bool { return o.Order.Coupon == r.Order.Coupon })
+	if i >= 0 && t.corrected() {
+		r.CouponWins = false // That order has chosen between this click and this coupon.
+	} else {
+		i = 0
+	}
+	if len(earlier) > 0 {
 		e.Attribution, e.Erased = earlier[i].Attribution, earlier[i].Erased
 		e.Doubts &= clickDoubts
 		if earlier[i].Commission != nil && earlier[i].Commission.Decision == Approved {

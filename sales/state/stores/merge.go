@@ -16,6 +16,8 @@ type merger struct {
 	*recordTx
 	ledger *conversions.OrderTx
 	window time.Duration // the conversion window
+	// couponWins is the setting of that name.
+	couponWins bool
 	// detailed is true if the rules of [module.LevelCredit] apply; see revenue.go.
 	detailed bool
 	// corrected is true if the rules of [module.LevelAccounts] apply.
@@ -38,7 +40,7 @@ func (r *Registry) beginMerge(tx *module.Tx, at module.Stamp, node string, after
 	rules := settings.ConversionSettings()
 	level := tx.State.Level()
 	return &merger{
-		recordTx: beginRecords(tx, at.Time), ledger: ledger, window: rules.Window(),
+		recordTx: beginRecords(tx, at.Time), ledger: ledger, window: rules.Window(), couponWins: rules.CouponWins,
 		detailed: level >= module.LevelCredit, corrected: level >= module.LevelAccounts,
 	}, nil
 }
@@ -312,6 +314,7 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon, BoughtBy: o.boughtBy}, credit.Partner
 	if m.corrected {
 		report.Order.Placed = o.placed.Unix()
+		report.CouponWins = m.couponWins
 	}
 	var decided *conversions.Entry
 	if m.detailed {
