@@ -124,7 +124,7 @@ func (b *booker) creditAll(items []*item) (batch []credited, stale bool, err err
 		c := &batch[i]
 		c.item, it.Update.Credit = it, stores.Credit{}
 		for _, id := range it.ClickIDs {
-			click, maybeStale, err := b.Clicks.ClickOfOrder(id, it.Update.Placed, it.Update.Received)
+			click, maybeStale, err := b.verifyClick(it, id)
 			stale = stale || maybeStale
 			if err != nil {
 				c.problems = append(c.problems, err.Error())
@@ -152,6 +152,23 @@ func (b *booker) creditAll(items []*item) (batch []credited, stale bool, err err
 		}
 	}
 	return batch, stale, nil
+}
+
+// verifyClick is like [Clicks.ClickOfOrder] for a click ID of an item.
+func (b *booker) verifyClick(it *item, id string) (click *conversions.Conversion, stale bool, err error) {
+	u := &it.Update
+	click, stale, err = b.Clicks.ClickOfOrder(id, u.Placed, u.Received)
+	switch {
+	case err == nil:
+	case it.PlacedBy.After(u.Placed):
+		return b.Clicks.ClickOfOrder(id, it.PlacedBy, u.Received)
+	case u.Role == stores.RoleRenewal && b.Orders.Stores()[u.Store].Value.Kind == stores.Shopify:
+		// Only the click shows which of a customer's orders a renewal continues.
+		if booked, readErr := b.Orders.BookedClick(u.Store, id); readErr == nil && booked != nil && booked.Clicked.Before(u.Placed) {
+			return booked, false, nil
+		}
+	}
+	return click, stale, err
 }
 
 // attribute looks up the clicks of a batch.
@@ -185,8 +202,9 @@ func (c *credited) describeTest(couponWins bool) {
 	e, u := &c.Event, &c.Update
 	e.Outcome, e.Reason = salesapi.StoreEventTest, "test mode, so it is not counted"
 	e.Status = u.Snapshot.Status.String()
-	e.Revenue = string(u.Snapshot.Revenue)
-	e.Currency = u.Snapshot.Currency
+	revenue, currency := u.Exchange.Convert(u.Snapshot.Revenue, u.Snapshot.Currency)
+	e.Revenue = string(revenue)
+	e.Currency = currency
 	e.ClickID = u.Credit.Click.ID
 	e.Coupon = u.Credit.Coupon
 	e.Partner = cmp.Or(u.Attribution.Partner, u.Credit.Partner)
@@ -210,7 +228,7 @@ func (c *credited) describe(r *stores.Result) {
 	e.Status = r.Status.String()
 	e.Revenue = string(r.Payout)
 	e.Currency = r.Currency
-	if c.Update.Part {
+	if c.Update.Part && r.Order == c.Update.Order { // An installment has the result of its first order.
 		e.Outcome, e.Reason = salesapi.StoreEventIgnored, "the order is a part of another order, which has the payment"
 		if r.Outcome == stores.Booked {
 			e.Outcome, e.Reason = salesapi.StoreEventBooked, "withdrawn, because "+e.Reason

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"time"
 
 	"go.etcd.io/bbolt"
 
@@ -41,6 +42,7 @@ type item struct {
 	Test     bool                `json:"test,omitempty"`
 	ClickIDs []string            `json:"click_ids,omitempty"`
 	Coupons  []string            `json:"coupons,omitempty"`
+	PlacedBy time.Time           `json:"placed_by,omitzero"` // see [storeformat.Event]
 
 	encoded    []byte // value in waitingBucket; set only by add
 	seq        uint64 // key in waitingBucket

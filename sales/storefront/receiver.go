@@ -32,6 +32,7 @@ import (
 type Orders interface {
 	Stores() map[string]stores.Store
 	BookOrders(ctx context.Context, updates []stores.Update, afterOffset uint64) ([]stores.Result, error)
+	BookedClick(store, clickID string) (*conversions.Conversion, error)
 	PruneOrders(ctx context.Context) error
 }
 
@@ -266,6 +267,7 @@ func (r *Receiver) parseItem(req *storeformat.Request, format *storeformat.Forma
 		it.Test = parsed.Test
 		it.ClickIDs = parsed.ClickIDs
 		it.Coupons = parsed.Coupons
+		it.PlacedBy = parsed.PlacedBy
 	}
 	return it
 }

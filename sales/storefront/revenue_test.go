@@ -52,7 +52,11 @@ const (
 	firstInvoice = `"id":"in_1","subscription":"sub_1","billing_reason":"subscription_create",`
 	nextInvoice  = `"subscription":"sub_1","billing_reason":"subscription_cycle","total":10000,`
 	miasDiscount = `"id":"di_1","subscription":"sub_1","source":{"coupon":"MIA&CO"}`
-	charge       = `"payment_intent":"pi_1","amount":10000,`
+	deposit      = `"status":"partial-payment","total":"30.00",`
+	balance      = `"id":2,"parent_id":1,"created_via":"wc_deposits","total":"70.00","coupon_lines":[],`
+	inRupees     = `"currency":"INR","total":"8400.00","meta_data":[{"key":"_wcpay_multi_currency_order_exchange_rate","value":"84"},
+		{"key":"_wcpay_multi_currency_order_default_currency","value":"USD"}],`
+	charge = `"payment_intent":"pi_1","amount":10000,`
 )
 
 type revenueCase struct {
@@ -105,6 +109,14 @@ var revenueCases = map[string][]revenueCase{
 		{"a gift card counts when it is spent", []event{
 			shopifyOrder(`"line_items":[{"gift_card":true,"price":"100.00"}],`), shopifyOrder(`"id":2,"created_at":"NOW",`),
 		}, "1 lead 0.00 mia; 2 sale 100.00 mia"},
+		{"an exchange is no second payment", []event{
+			shopifyOrder(``), shopifyOrder(`"financial_status":"partially_refunded","subtotal_price":"130.00","total_price":"130.00",
+				"refunds":[` + shopifyRefund("70.00", `"refund_line_items":[{"subtotal":"100.00"}],`) + `],`),
+			{"disputes/update", `{"id":5,"order_id":1,"status":"lost","amount":"15.00","currency":"USD"}`},
+		}, "1 sale 15.00 mia"},
+		{"prices include duties", []event{
+			shopifyOrder(`"duties_included":true,"current_total_duties_set":{"shop_money":{"amount":"12.00"}},`),
+		}, "1 sale 88.00 mia"},
 		{"a free order is a lead", []event{shopifyOrder(`"subtotal_price":"0.00","total_price":"0.00",`)}, "1 lead 0.00 mia"},
 		{"a canceled order without a refund is held", []event{
 			shopifyOrder(``), shopifyOrder(`"cancelled_at":"NOW","current_subtotal_price":"0.00","refunds":[{"refund_line_items":[{"subtotal":"100.00"}]}],`),
@@ -122,6 +134,22 @@ var revenueCases = map[string][]revenueCase{
 		}, "1 sale 80.00 mia [before_connection]"},
 	},
 	stores.WooCommerce: {
+		{"a balance adds to its deposit", []event{wooOrder(deposit), wooOrder(balance), wooOrder(balance + `"id":3,"status":"pending","date_paid_gmt":"",`)},
+			"1 sale 100.00 mia"},
+		{"a balance is refunded", []event{wooOrder(deposit), wooOrder(balance), wooOrder(balance + `"status":"refunded",`)}, "1 sale 30.00 mia"},
+		{"WooPayments has the rate", []event{wooOrder(inRupees), wooOrder(inRupees + `"refunds":[{"total":"-840.00"}],`)}, "1 sale 90.00 mia"},
+		{"FOX has the rate", []event{
+			wooOrder(`"currency":"EUR","meta_data":[{"key":"_woocs_order_rate","value":0.8},{"key":"_woocs_order_base_currency","value":"USD"}],`),
+		}, "1 sale 125.00 mia"},
+		{"CURCY adds the rate later", []event{
+			wooOrder(`"currency":"EUR",`),
+			wooOrder(`"currency":"EUR","meta_data":[{"key":"wmc_order_info","value":{"JPY":{"rate":1,"is_main":1},"EUR":{"rate":"0.00625"}}}],`),
+		}, "1 sale 16000 mia"},
+		{"a rate of zero converts nothing", []event{wooOrder(strings.Replace(inRupees, `"84"`, `"0"`, 1))}, "1 sale 8400.00 mia"},
+		{"a price with tax is rounded as a whole", []event{
+			wooOrder(`"total":"30.93","total_tax":"5.37","shipping_total":"4.09","shipping_tax":"0.86","refunds":[{"total":"-12.99"}],
+				"line_items":[{"total":"21.47","total_tax":"4.51","quantity":2}],`),
+		}, "1 sale 10.73 mia"},
 		{"an order in the trash is rejected", []event{wooOrder(``), {"order.deleted", `{"id":1}`}}, "1 rejected 0.00 mia"},
 		{"refunded shipping changes nothing", []event{
 			wooOrder(`"total":"110.00","shipping_total":"10.00",`), wooOrder(`"total":"110.00","shipping_total":"10.00","refunds":[{"total":"-10.00"}],`),
@@ -172,6 +200,15 @@ var revenueCases = map[string][]revenueCase{
 			stripeEvent("invoice.paid", firstInvoice+`"total":10000`), stripeEvent("customer.discount.created", miasDiscount),
 			stripeEvent("invoice.paid", nextInvoice+`"id":"in_2","discount":{"coupon":"MIA&CO"}`),
 		}, ""},
+		{"a refund is a part of an invoice and of the debt that it collects", []event{
+			stripeEvent("invoice.paid", `"id":"in_1","payment_intent":"pi_1","total":4000,"starting_balance":6000,"discount":{"coupon":"MIA&CO"}`),
+			stripeEvent("charge.refunded", charge+`"amount_refunded":5000`),
+		}, "in_1 sale 20.00 mia"},
+		{"Adaptive Pricing has changed the currency", []event{
+			stripeEvent("checkout.session.completed", `"payment_intent":"pi_1","payment_status":"paid","discounts":[{"coupon":"MIA&CO"}],
+				"currency":"jpy","amount_total":15000,"currency_conversion":{"amount_total":10000,"source_currency":"usd"}`),
+			stripeEvent("charge.refunded", `"payment_intent":"pi_1","currency":"jpy","amount":15000,"amount_refunded":1500`),
+		}, "pi_1 sale 90.00 mia"},
 		{"a checkout is not captured", []event{stripeSession("unpaid")}, ""},
 		{"a checkout is captured later, in part", []event{
 			stripeSession("unpaid"), stripeEvent("charge.captured", charge+`"amount_captured":9000`),

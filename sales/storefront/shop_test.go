@@ -111,7 +111,7 @@ func (s *shop) CouponWins() bool { return s.Set.ConversionSettings().CouponWins 
 
 func (s *shop) ClickOfOrder(clickID string, placed, received time.Time) (*conversions.Conversion, bool, error) {
 	id, err := click.ParseID([]byte(clickID))
-	if err != nil || id.Time.After(placed) {
+	if err != nil || id.Time.After(placed) || placed.Sub(id.Time) > 90*day {
 		return nil, false, errors.New("the click doesn't count")
 	}
 	return &conversions.Conversion{ClickID: clickID, Clicked: id.Time, Reported: received, Domain: "*", Slug: s.clicked[clickID]}, false, nil

@@ -279,3 +279,5 @@ func (c *fakeCluster) CouponOwner(code string, _ time.Time) (string, error) {
 }
 
 func (*fakeCluster) CouponWins() bool { return false }
+
+func (*fakeCluster) BookedClick(string, string) (*conversions.Conversion, error) { return nil, nil }

@@ -252,6 +252,18 @@ func (t *OrderTx) Entry(clickID, txID string) (*Entry, error) {
 	return old, err
 }
 
+// FirstOrderOf returns when the first order of a click was placed, or the zero time if the ledger doesn't show it.
+func (t *OrderTx) FirstOrderOf(clickID string) (first time.Time, err error) {
+	entries, err := t.c.ledger.entriesOfClick(clickID)
+	for i := range entries {
+		if entries[i].FirstOrder.IsZero() {
+			return entries[i].orderTime(), err
+		}
+		first = entries[i].FirstOrder // The first order itself may have expired.
+	}
+	return first, err
+}
+
 // RejectedByHand reports whether a person has rejected e.
 func (e *Entry) RejectedByHand() bool { return e.Current().rejectedByHand() }
 

@@ -47,7 +47,7 @@ func (r *Registry) FindOrders(store, number string) (found []KnownOrder, err err
 				return err
 			}
 			_, connected := r.Stores()[string(name)]
-			if connected && o.snapshot.Status != 0 && (string(id) == bare || strings.TrimPrefix(o.snapshot.Number, "#") == bare) {
+			if connected && o.snapshot.Status != 0 && !o.isInstallment() && (string(id) == bare || strings.TrimPrefix(o.snapshot.Number, "#") == bare) {
 				found = append(found, KnownOrder{Store: string(name), ID: string(id), Number: o.snapshot.Number, ClickID: o.clickID, TxID: o.txID})
 			}
 		}

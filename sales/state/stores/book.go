@@ -80,10 +80,14 @@ func readResult(d *record.Decoder) (r Result) {
 // [conversions.ErrNoLedger] or a common write error (see raftstore.Store.Put). Some updates may have
 // been applied then, but it is always safe to repeat them.
 func (r *Registry) BookOrders(ctx context.Context, updates []Update, afterOffset uint64) (results []Result, err error) {
-	if !r.log.Supports(module.LevelCredit) {
+	if r.log.LevelInUse() < module.LevelAccounts {
 		updates = slices.Clone(updates)
+		detailed := r.log.Supports(module.LevelCredit)
 		for i := range updates {
-			updates[i] = updates[i].withoutDetails()
+			updates[i] = updates[i].withoutExtension()
+			if !detailed {
+				updates[i] = updates[i].withoutDetails()
+			}
 		}
 	}
 	var scratch []byte
@@ -128,7 +132,7 @@ func (c Book) AppendBody(dst []byte) []byte {
 	for i := range c.updates {
 		dst = c.updates[i].append(dst)
 	}
-	if c.Level() == module.LevelCredit {
+	if c.Level() >= module.LevelCredit {
 		for i := range c.updates {
 			dst = c.updates[i].appendDetails(dst)
 		}
@@ -138,12 +142,11 @@ func (c Book) AppendBody(dst []byte) []byte {
 
 // Level implements the optional method of [module.Command].
 func (c Book) Level() uint64 {
+	need := uint64(module.LevelLedger)
 	for i := range c.updates {
-		if u := &c.updates[i]; u.hasDetails() || u.Attribution.Doubts != 0 {
-			return module.LevelCredit
-		}
+		need = max(need, c.updates[i].level())
 	}
-	return module.LevelLedger
+	return need
 }
 
 // DecodeBook decodes and validates a command written by [Book.AppendBody].

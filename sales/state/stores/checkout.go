@@ -72,6 +72,9 @@ func (m *merger) deduplicate(id string, o *order) (namedOrder, error) {
 		merged.own.merge(&orders[1+i].own)
 		merged.boughtBy = merged.boughtBy.With(orders[1+i].boughtBy.Names()...)
 		merged.placed = earlier(merged.placed, orders[1+i].placed)
+		if x := orders[1+i].extension; x != nil && x.exchange != (Exchange{}) {
+			merged.extension = x // Only a checkout has the rate.
+		}
 	}
 	keep, err := m.orderToKeep(orders, merged.credit().Click.ID)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"turnout/internal/money"
 	"turnout/internal/record"
+	"turnout/raftstore/module"
 	"turnout/sales/state/conversions"
 )
 
@@ -42,6 +43,9 @@ type Details struct {
 	Refunded money.Amount `json:"refunded,omitempty"` // all money that went back, other than through a [Payment]
 	// Unexplained is the part of Refunded that is not for anything that has left the order.
 	Unexplained money.Amount `json:"unexplained,omitempty"`
+	// Withheld is the value of returned items that their refunds have not paid back. Total includes it. It is set
+	// from [module.LevelAccounts] on.
+	Withheld money.Amount `json:"withheld,omitempty"`
 	// Returned is set if the store doesn't itemize its refunds. It is the price of the goods that they are
 	// taken to be for, which the snapshot's Revenue excludes.
 	Returned money.Amount `json:"returned,omitempty"`
@@ -64,8 +68,15 @@ func HashCoupons(codes ...string) (hashes string) {
 	return hashes
 }
 
+// flagWithheld is set in the first byte of encoded [Details], which has the stage, if Withheld follows.
+const flagWithheld = 0x80
+
 func (v *Details) append(dst []byte) []byte {
-	dst = append(dst, byte(v.Stage))
+	if v.Withheld == "" {
+		dst = append(dst, byte(v.Stage))
+	} else {
+		dst = record.AppendString(append(dst, byte(v.Stage)|flagWithheld), string(v.Withheld))
+	}
 	if v.Stage == 0 {
 		return dst
 	}
@@ -79,8 +90,13 @@ func readDetails(d *record.Decoder) Details {
 		return Details{}
 	}
 	amount := func(what string) money.Amount { return money.Amount(d.String(what)) }
+	var withheld money.Amount
+	if stage&flagWithheld != 0 {
+		withheld = amount("withheld amount")
+	}
 	return Details{
-		Stage: stage, TotalCurrency: d.String("currency"), Rate: amount("exchange rate"), Due: amount("balance"), Refunded: amount("refunds"),
+		Stage: stage &^ flagWithheld, Withheld: withheld,
+		TotalCurrency: d.String("currency"), Rate: amount("exchange rate"), Due: amount("balance"), Refunded: amount("refunds"),
 		Unexplained: amount("refunds"), Returned: amount("returns"), Coupons: d.String("coupons"), Overpaid: d.Bool("balance"),
 		Canceled: d.Bool("cancellation"), PaidAt: d.Varint("time of payment"),
 	}
@@ -99,10 +115,24 @@ func (u *Update) hasDetails() bool {
 	return u.Snapshot.Stage != 0 || u.Payment.hasDetails() || u.Trash != 0 || u.Part || u.BoughtBy != ""
 }
 
+// level returns the command level that is needed to book all of u.
+func (u *Update) level() uint64 {
+	switch {
+	case u.isExtended() || u.Snapshot.Withheld != "":
+		return module.LevelAccounts
+	case u.hasDetails() || u.Attribution.Doubts != 0:
+		return module.LevelCredit
+	}
+	return module.LevelLedger
+}
+
+func (u *Update) isExtended() bool { return u.Parent != "" || u.Exchange != Exchange{} }
+
 // Flags in the details of an encoded [Update].
 const (
 	flagPart = 1 << iota
 	flagBoughtBy
+	flagExtended
 	updateFlagsEnd
 )
 
@@ -112,10 +142,16 @@ func (u *Update) appendDetails(dst []byte) []byte {
 	if u.Part {
 		flags = flagPart
 	}
-	if u.BoughtBy == "" {
-		return append(dst, flags)
+	var fields []byte
+	if u.BoughtBy != "" {
+		flags |= flagBoughtBy
+		fields = record.AppendString(fields, string(u.BoughtBy))
 	}
-	return record.AppendString(append(dst, flags|flagBoughtBy), string(u.BoughtBy))
+	if u.isExtended() {
+		flags |= flagExtended
+		fields = u.Exchange.append(record.AppendString(fields, u.Parent))
+	}
+	return append(append(dst, flags), fields...)
 }
 
 func (u *Update) readDetails(d *record.Decoder) {
@@ -130,16 +166,31 @@ func (u *Update) readDetails(d *record.Decoder) {
 	if flags&flagBoughtBy != 0 {
 		u.BoughtBy = conversions.PartnerSet(d.String("partners"))
 	}
+	if flags&flagExtended != 0 {
+		u.Parent = d.String("order")
+		u.Exchange = readExchange(d)
+	}
 }
 
 // checkDetails returns an error if the details of u are malformed.
 func (u *Update) checkDetails() error {
 	s := &u.Snapshot
 	if s.Stage > Settled || u.Trash > Restored || len(s.TotalCurrency) > 3 || len(s.Coupons)%couponHashLen != 0 || len(s.Coupons) > 1<<10 ||
-		s.Rate != "" && s.Rate.IsZero() {
+		s.Rate != "" && s.Rate.IsZero() || !u.Exchange.valid() || u.Parent != "" && (u.Order == "" || u.Parent == u.Order) {
 		return errors.New("the details of the order are malformed")
 	}
-	return cmp.Or(checkAmounts(s.Rate, s.Due, s.Refunded, s.Unexplained, s.Returned), u.Payment.checkDetails())
+	return cmp.Or(checkAmounts(s.Rate, s.Due, s.Refunded, s.Unexplained, s.Returned, s.Withheld), u.Payment.checkDetails())
+}
+
+// withoutExtension returns u as far as [module.LevelCredit] can book it.
+func (u Update) withoutExtension() Update {
+	if u.Parent != "" {
+		u.Snapshot = Snapshot{}
+	}
+	u.Parent = ""
+	u.Exchange = Exchange{}
+	u.Snapshot.Withheld = ""
+	return u
 }
 
 // withoutDetails returns u as far as the third release can book it. That release has no place for an order that

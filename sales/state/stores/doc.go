@@ -15,6 +15,7 @@
 // previous result, they become a new version of the order's conversion. revenue.go has the rules.
 //
 // One purchase can have two orders, a checkout and an invoice, of which only one is booked; see checkout.go.
+// It can also be paid through several orders, which are added up; see installment.go.
 //
 // Orders without a credit are recorded too, because a later event or a person (see [Assign]) may
 // supply one. No record has a buyer's name, address or email, or the dimensions of a click. All records expire; see prune.go.

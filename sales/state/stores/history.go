@@ -6,6 +6,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/shopspring/decimal"
+
+	"turnout/internal/money"
 	"turnout/internal/record"
 	"turnout/sales/state/conversions"
 )
@@ -118,9 +121,35 @@ func (o *order) timeline() []Snapshot {
 	for i := len(list) - 2; i >= 0; i-- {
 		if list[i].Refunded.Compare(list[i+1].Refunded) > 0 {
 			list = slices.Delete(list, i, i+1)
+		} else if list[i].Withheld == "" && list[i].Refunded == list[i+1].Refunded {
+			list[i].Withheld = list[i+1].Withheld // The snapshot is older than that field.
 		}
 	}
+	deductExchanges(list)
 	return list
+}
+
+// deductExchanges corrects the totals of a timeline. What a refund withholds looks like a fee that the buyer has paid
+// in addition to the order. As far as the buyer owed money for other items at that time, it has paid for those instead.
+func deductExchanges(timeline []Snapshot) {
+	var exchanged, paidBefore, withheld money.Decimal
+	for i := range timeline {
+		s := &timeline[i]
+		// paid is what the buyer has paid if nothing was exchanged, not counting any refunds.
+		paid := s.Total.Decimal().Add(s.Refunded.Decimal()).Sub(s.Unexplained.Decimal())
+		if s.Overpaid {
+			paid = paid.Add(s.Due.Decimal())
+		} else {
+			paid = paid.Sub(s.Due.Decimal())
+		}
+		if part := decimal.Min(s.Withheld.Decimal().Sub(withheld), paid.Sub(paidBefore)); i > 0 && part.IsPositive() {
+			exchanged = exchanged.Add(part)
+		}
+		paidBefore, withheld = paid, s.Withheld.Decimal()
+		if exchanged.IsPositive() {
+			s.Total = money.Amount(decimal.Max(s.Total.Decimal().Sub(exchanged), decimal.Zero).String())
+		}
+	}
 }
 
 func (o *orderDetails) noteCoupon(c *Credit) {

@@ -64,7 +64,9 @@ func (m *merger) apply(u *Update) (result Result, err error) {
 	}
 	m.update, m.affected = u, m.affected[:0]
 	if u.Part {
-		return m.dropPart(u.Order)
+		if r, err := m.dropPart(u.Order); u.Parent == "" || err != nil {
+			return r, err
+		}
 	}
 	if err := m.mergeOrder(); err != nil {
 		return result, err
@@ -96,6 +98,15 @@ func (m *merger) mergeOrder() error {
 		}
 	}
 	o.placed = earlier(o.placed, u.Placed)
+	if m.corrected {
+		o.extend()
+		o.mergeExchange(u)
+	}
+	if u.Parent != "" {
+		if err := m.linkInstallment(&o); err != nil {
+			return err
+		}
+	}
 	if m.detailed {
 		o.mergeDetails(u)
 		o.boughtBy = o.boughtBy.With(u.BoughtBy.Names()...)
@@ -163,6 +174,12 @@ func (m *merger) settle(id string) (Result, error) {
 	if found, err := m.get(m.key(keyOrder, id), &o); !found || err != nil {
 		return Result{Outcome: Uncredited, Order: id}, err // The record had no credit, and has expired.
 	}
+	if o.isInstallment() {
+		id, o = o.extension.parent, order{}
+		if _, err := m.get(m.key(keyOrder, id), &o); err != nil {
+			return Result{}, err
+		}
+	}
 	kept, err := m.deduplicate(id, &o)
 	if err != nil {
 		return Result{}, err
@@ -177,6 +194,10 @@ func (m *merger) settle(id string) (Result, error) {
 	if m.detailed {
 		o.mergeDetails(&Update{})
 		compute = m.computeFromMoney
+	}
+	if m.corrected {
+		o.extend()
+		compute = m.computePurchase
 	}
 	var reason conversions.Reason
 	if r.Version, reason, err = compute(&o); err != nil || r.Status == 0 {
@@ -272,7 +293,8 @@ func (m *merger) book(o *order, r *Result, reason conversions.Reason) error {
 	}
 	report.Repeated = o.booked.Equal(&r.Version)
 	if reason != 0 {
-		report.Rejection = conversions.Rejection{Reason: reason, Revenue: cmp.Or(o.snapshot.Revenue, "0")}
+		revenue, _ := o.inStoreCurrency(cmp.Or(o.snapshot.Revenue, "0"))
+		report.Rejection = conversions.Rejection{Reason: reason, Revenue: revenue}
 	}
 	e, changed, err := m.ledger.Book(&report)
 	if err != nil {
@@ -350,6 +372,11 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 	}
 	if o.isRenewal() {
 		report.FirstOrder = cmp.Or(o.firstOrder, o.placed)
+	}
+	if m.corrected && o.isRenewal() && o.inherited.IsZero() && credit.Click.ID != "" && err == nil {
+		var first time.Time
+		first, err = m.ledger.FirstOrderOf(credit.Click.ID)
+		report.FirstOrder = cmp.Or(first, report.FirstOrder)
 	}
 	return report, err
 }

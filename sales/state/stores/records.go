@@ -66,6 +66,8 @@ type order struct {
 
 	details  *orderDetails          // nil until the order gets an event under [module.LevelCredit]
 	boughtBy conversions.PartnerSet // from all events; stored only with details
+
+	extension *orderExtension // nil until the order gets an event under [module.LevelAccounts]; requires details
 }
 
 func (o *order) credit() *Credit {
@@ -86,10 +88,13 @@ func (o *order) append(dst []byte) []byte {
 		return dst
 	}
 	dst = o.details.append(o.snapshot.Details.append(dst))
-	if o.boughtBy == "" {
-		return dst
+	if o.boughtBy != "" || o.extension != nil {
+		dst = record.AppendString(dst, string(o.boughtBy))
 	}
-	return record.AppendString(dst, string(o.boughtBy))
+	if o.extension != nil {
+		dst = o.extension.append(dst)
+	}
+	return dst
 }
 
 func (o *order) read(d *record.Decoder) {
@@ -105,6 +110,9 @@ func (o *order) read(d *record.Decoder) {
 	}
 	if len(d.Rest()) > 0 {
 		o.boughtBy = conversions.PartnerSet(d.String("partners"))
+	}
+	if len(d.Rest()) > 0 {
+		o.extension = readExtension(d)
 	}
 }
 

@@ -251,6 +251,10 @@ func (m *merger) passTo(s *subscription, o *order) {
 		o.inherited, o.firstOrder = Credit{}, time.Time{}
 	case s.waited && !s.firstRenewal.IsZero() && s.firstRenewal.Before(s.sincePaid): // An unpaid order is not renewed.
 		o.inherited, o.firstOrder = Credit{}, time.Time{}
+	case kind == Shopify && m.corrected && o.own.Click.ID > s.credit.Click.ID: // Click IDs sort by time.
+		o.inherited = Credit{} // The renewal repeats the click of a later order, which has started the subscription.
+		o.details.firstPayment = false
+		return
 	case kind == Shopify && o.own.Coupon != "" && o.own.Coupon != s.credit.Coupon:
 		o.inherited = Credit{} // The customer's first order was for something else.
 	}
@@ -262,3 +266,15 @@ func (m *merger) passTo(s *subscription, o *order) {
 
 // isRenewal reports whether o follows the first real payment of its subscription.
 func (o *order) isRenewal() bool { return o.renewal && (o.details == nil || !o.details.firstPayment) }
+
+// BookedClick returns the click with the given ID if the ledger has an order of the store for it, and it has not been
+// erased. A renewal can repeat the ID long after the key that signed it has expired.
+func (r *Registry) BookedClick(store, clickID string) (*conversions.Conversion, error) {
+	entries, err := r.conversions.ConversionsOfClick(clickID)
+	i := slices.IndexFunc(entries, func(e conversions.Entry) bool { return e.Order.Store == store && !e.Assigned })
+	if i < 0 || slices.ContainsFunc(entries, func(e conversions.Entry) bool { return e.Erased }) {
+		return nil, err
+	}
+	e := &entries[i]
+	return &conversions.Conversion{ClickID: e.ClickID, Clicked: e.Clicked, Domain: e.Domain, Slug: e.Slug, Details: conversions.Details{Tags: e.Tags}}, err
+}

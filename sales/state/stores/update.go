@@ -31,6 +31,11 @@ type Update struct {
 	Trash        Trash  `json:"trash,omitempty"`
 	// Part is true if Order only repeats a part of another order. The update then has nothing else.
 	Part bool `json:"part,omitempty"`
+	// Parent is set if Order is an installment of that order. Part is then true too, for the levels that ignore
+	// installments, but the update has a snapshot.
+	Parent string `json:"parent,omitempty"`
+	// Exchange is set if the snapshot is in the buyer's currency, and the event has the rate.
+	Exchange Exchange `json:"exchange,omitzero"`
 	// BoughtBy has the partners whose email address the buyer gave.
 	BoughtBy conversions.PartnerSet `json:"bought_by,omitempty"`
 
@@ -100,7 +105,7 @@ func (s *Snapshot) compare(t *Snapshot) int {
 	}
 	return cmp.Or(s.Refunded.Compare(t.Refunded), cmp.Compare(s.Stage, t.Stage), t.Due.Compare(s.Due), t.Revenue.Compare(s.Revenue),
 		s.Total.Compare(t.Total), cmp.Compare(s.Currency, t.Currency), cmp.Compare(s.Number, t.Number), cmp.Compare(s.Reason, t.Reason),
-		cmp.Compare(s.Coupons, t.Coupons), cmp.Compare(s.PaidAt, t.PaidAt))
+		cmp.Compare(s.Coupons, t.Coupons), cmp.Compare(s.PaidAt, t.PaidAt), s.Withheld.Compare(t.Withheld))
 }
 
 // A Credit names the click and the coupon that led to an order. Either may be missing.
@@ -148,7 +153,7 @@ func (c *Click) conversion(txID string, v conversions.Version) conversions.Conve
 
 // Check returns an error if u cannot be booked.
 func (u *Update) Check() error {
-	for _, id := range []string{u.Order, u.Snapshot.Number, u.Payment.ID} {
+	for _, id := range []string{u.Order, u.Parent, u.Snapshot.Number, u.Payment.ID} {
 		if conversions.CheckTxID(id) != nil {
 			return fmt.Errorf("the ID %.40q is longer than %d bytes, or is not text", id, conversions.MaxTxID)
 		}

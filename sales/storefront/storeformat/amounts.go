@@ -6,6 +6,7 @@ import (
 
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
+	"turnout/sales/state/stores"
 )
 
 // maxNumberLen limits the length of a number. PHP can write a float with 17 decimals.
@@ -65,6 +66,31 @@ func (a *amountReader) format(d money.Decimal, scale int32) money.Amount {
 	amount, err := money.ParseAmount(d.StringFixed(scale))
 	a.err = cmp.Or(a.err, err)
 	return amount
+}
+
+// newExchange returns the exchange at which buyer units of the order's currency are worth store units of the
+// store's. It returns the zero value if any of the three is missing or malformed.
+func newExchange(currency text, buyer, store money.Decimal) stores.Exchange {
+	code, err := iso4217.Parse(string(currency))
+	if err != nil || !buyer.IsPositive() || !store.IsPositive() {
+		return stores.Exchange{}
+	}
+	rate, err := money.ParseAmount(buyer.DivRound(store, exchangeDecimals).String())
+	if err != nil || rate.IsZero() {
+		return stores.Exchange{}
+	}
+	return stores.Exchange{Currency: code, Rate: rate}
+}
+
+// exchangeDecimals is the precision of [stores.Exchange.Rate]. It leaves eight of an amount's digits for the rest.
+const exchangeDecimals = 10
+
+// number returns t as a decimal number, or 0 if it is none.
+func (t text) number() money.Decimal {
+	if d, ok := money.ParseDecimal(string(t)); ok && len(t) <= maxNumberLen {
+		return d
+	}
+	return money.Decimal{}
 }
 
 func atLeastZero(d money.Decimal) money.Decimal {

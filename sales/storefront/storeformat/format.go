@@ -43,6 +43,8 @@ type Event struct {
 
 	stores.Update
 	ClickIDs []string // the texts that have the form of a click ID
+	// PlacedBy is set if Placed may be the time of a draft. The buyer placed the order between the two times.
+	PlacedBy time.Time
 	Coupons  []string // in the order in which the store lists them
 }
 

@@ -47,6 +47,9 @@ type shopifyLine struct {
 		Amount    text
 		AmountSet shopifySet `json:"amount_set"`
 	} `json:"discount_allocations"`
+	Duties []struct {
+		PriceSet shopifySet `json:"price_set"`
+	}
 	// These are the price of shipping after discounts. Items don't have them.
 	Discounted    text       `json:"discounted_price"`
 	DiscountedSet shopifySet `json:"discounted_price_set"`
@@ -112,6 +115,9 @@ type shopifyOrder struct {
 	CurrentTaxSet      shopifySet `json:"current_total_tax_set"`
 	Total              text       `json:"total_price"`
 	TotalSet           shopifySet `json:"total_price_set"`
+	DutiesIncluded     bool       `json:"duties_included"` // whether the prices of the items include them
+	DutiesSet          shopifySet `json:"original_total_duties_set"`
+	CurrentDutiesSet   shopifySet `json:"current_total_duties_set"`
 	Outstanding        text       `json:"total_outstanding"` // negative if the store owes a refund
 
 	Items    []shopifyLine `json:"line_items"`

@@ -67,6 +67,9 @@ func (o *shopifyOrder) snapshot(a *amountReader) stores.Snapshot {
 	if unlisted || status == "partially_refunded" && refunds.paidBack.IsZero() {
 		return s // The event has too little about the refunds to add up the money.
 	}
+	if refunds.withheld.IsPositive() {
+		s.Withheld = a.amount(refunds.withheld)
+	}
 	// A refund that names nothing is for the items that were removed without one, as far as there are any.
 	settling := decimal.Min(refunds.unexplained, refunds.removed.Sub(refunds.forItems))
 	s.Unexplained = a.amount(refunds.paidBack.Sub(refunds.forItems).Sub(settling))
@@ -87,6 +90,7 @@ func (o *shopifyOrder) dropRefunds() {
 		o.CurrentSubtotalSet = o.SubtotalSet
 		o.CurrentTax = o.Tax
 		o.CurrentTaxSet = o.TaxSet
+		o.CurrentDutiesSet = o.DutiesSet
 	}
 	for i := range o.Items {
 		o.Items[i].CurrentQuantity = ""
@@ -101,6 +105,7 @@ type shopifyRefunds struct {
 	// The other sums are in the buyer's currency.
 	paidBack money.Decimal // the money that the buyer got
 	removed  money.Decimal // the value of the items, shipping and duties that have left the order, less any fees for that
+	withheld money.Decimal // those fees, or the price of the items that the buyer got in exchange
 	// forItems is the money of the refunds that list such things, up to their value. unexplained is the money beyond
 	// that, except where Shopify reports that the store waived it.
 	forItems, unexplained money.Decimal
@@ -129,7 +134,11 @@ func (o *shopifyOrder) sumRefunds(a *amountReader) (s shopifyRefunds) {
 			}
 		}
 		itemized := r.itemized(a, o.TaxesIncluded)
+		if o.DutiesIncluded && len(r.Items) > 0 {
+			itemized = itemized.Sub(a.optional("refunds.total_duties_set", r.DutiesSet.inBuyer("")).Abs())
+		}
 		if paidBack.IsPositive() { // The store has kept any difference, for example as a restocking fee.
+			s.withheld = s.withheld.Add(atLeastZero(itemized.Sub(paidBack)))
 			itemized = decimal.Min(itemized, paidBack)
 			s.forItems = s.forItems.Add(itemized)
 		}
@@ -183,7 +192,7 @@ func (l *shopifyLine) withTax(a *amountReader, part money.Decimal, taxesIncluded
 	return net.Add(tax)
 }
 
-// goods returns the price of the items that the buyer has kept, without tax and gift cards. unlisted is true if
+// goods returns the price of the items that the buyer has kept, without tax, duties and gift cards. unlisted is true if
 // the order has fewer items than it had, but lists none as returned.
 func (o *shopifyOrder) goods(a *amountReader, refunds *shopifyRefunds) (price money.Decimal, unlisted bool) {
 	original, current := o.SubtotalSet.inShop(o.Subtotal), o.CurrentSubtotalSet.inShop(o.CurrentSubtotal)
@@ -199,7 +208,29 @@ func (o *shopifyOrder) goods(a *amountReader, refunds *shopifyRefunds) (price mo
 		}
 		price = price.Sub(atLeastZero(tax))
 	}
-	return price.Sub(o.giftCards(a, refunds)), unlisted
+	return price.Sub(o.giftCards(a, refunds)).Sub(o.includedDuties(a)), unlisted
+}
+
+// includedDuties returns the duties that are a part of the price of the items that the buyer has kept.
+func (o *shopifyOrder) includedDuties(a *amountReader) (sum money.Decimal) {
+	switch {
+	case !o.DutiesIncluded:
+		return sum
+	case !slices.ContainsFunc(o.Items, func(l shopifyLine) bool { return len(l.Duties) > 0 && l.Duties[0].PriceSet.Shop.Amount != "" }):
+		return a.optional("current_total_duties_set", o.CurrentDutiesSet.inShop(o.DutiesSet.inShop("")))
+	}
+	for i := range o.Items {
+		l := &o.Items[i]
+		quantity := a.optional("line_items.quantity", l.Quantity)
+		for _, d := range l.Duties {
+			duty := a.optional("line_items.duties.price_set", d.PriceSet.inShop(""))
+			if l.CurrentQuantity != "" && quantity.IsPositive() {
+				duty = duty.Mul(a.optional("line_items.current_quantity", l.CurrentQuantity)).DivRound(quantity, a.scale(duty))
+			}
+			sum = sum.Add(duty)
+		}
+	}
+	return sum
 }
 
 // giftCards returns the price of the gift cards that the buyer has kept. Their money counts when it is spent.

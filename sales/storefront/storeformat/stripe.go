@@ -122,6 +122,12 @@ type stripeObject struct {
 		AmountShipping text `json:"amount_shipping"`
 	} `json:"total_details"`
 
+	// Conversion is set if Adaptive Pricing has changed the session's currency, as it did before 2025-03-31.
+	Conversion struct {
+		AmountTotal text `json:"amount_total"`
+		Currency    text `json:"source_currency"`
+	} `json:"currency_conversion"`
+
 	// Fields of invoices.
 	Number            text
 	BillingReason     text `json:"billing_reason"`
@@ -239,6 +245,10 @@ func parseStripeSession(o *stripeObject, e *Event) error {
 	total := a.required("amount_total", o.AmountTotal)
 	revenue := total.Sub(a.optional("total_details.amount_tax", o.TotalDetails.AmountTax)).Sub(o.shipping(a, o.TotalDetails.AmountShipping))
 	e.Snapshot = o.snapshot(a, rankSession, revenue, total)
+	if c := &o.Conversion; c.Currency != "" {
+		inStore := stripeAmount(newAmountReader(c.Currency), c.AmountTotal.number())
+		e.Exchange = newExchange(c.Currency, e.Snapshot.Total.Decimal(), inStore.Decimal())
+	}
 	if !paid {
 		e.Snapshot.Stage = stores.Awaiting // The payment is slow, or is captured later.
 	}
@@ -271,6 +281,10 @@ func parseStripeInvoice(o *stripeObject, e *Event) error {
 	if credit.IsPositive() && total.IsPositive() {
 		charged := atLeastZero(total.Sub(credit))
 		revenue, total = revenue.Mul(charged).DivRound(total, 0), charged
+	}
+	// An invoice also collects what the customer owed before. That is no revenue, but refunds are a part of it too.
+	if total.IsPositive() {
+		total = total.Add(atLeastZero(a.optional("starting_balance", o.StartingBalance)))
 	}
 	e.Snapshot = o.snapshot(a, rankInvoice, revenue, total)
 	e.Snapshot.Number = string(o.Number)

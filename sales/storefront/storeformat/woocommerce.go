@@ -1,6 +1,7 @@
 package storeformat
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -43,6 +44,7 @@ type wooOrder struct {
 	ModifiedLocally              text `json:"date_modified"`
 	Paid                         text `json:"date_paid_gmt"`
 	PaymentMethod                text `json:"payment_method"`
+	CreatedVia                   text `json:"created_via"`
 	Billing                      contact
 
 	Total       text                   // includes tax and shipping, and doesn't change with refunds
@@ -122,6 +124,9 @@ func parseWoo(r *Request, e *Event) error {
 func (o *wooOrder) describe(e *Event) error {
 	e.Order = string(o.ID)
 	e.setPlaced(o.Created.time())
+	if o.CreatedVia == "store-api" { // The block checkout creates a draft when it is opened, and keeps that date.
+		e.PlacedBy = cmp.Or(o.Paid, o.Modified).time()
+	}
 	for _, meta := range o.Meta {
 		switch meta.Key {
 		case "_subscription_renewal":
@@ -138,12 +143,18 @@ func (o *wooOrder) describe(e *Event) error {
 	// Marketplace plugins split an order into one for each vendor, and copy its coupons and metadata to them.
 	if o.ParentID != "" && o.ParentID != "0" && e.Role != stores.RoleRenewal {
 		e.Part, e.ClickIDs = true, nil
-		return nil
+		if o.CreatedVia != "wc_deposits" {
+			return nil
+		}
+		e.Parent, o.Coupons = string(o.ParentID), nil
 	}
 	for _, c := range o.Coupons {
 		e.addCoupons(text(htmlDecoder.Replace(string(c.Code))))
 	}
 	a := newAmountReader(o.Currency)
 	e.Snapshot = o.snapshot(a)
+	if x := o.exchange(); x.Currency != a.currency {
+		e.Exchange = x
+	}
 	return a.err
 }

@@ -4,6 +4,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/shopspring/decimal"
 
 	"turnout/internal/money"
 	"turnout/sales/state/conversions"
@@ -45,6 +49,41 @@ func (o *wooOrder) snapshot(a *amountReader) stores.Snapshot {
 		s.Due = "0"
 	}
 	return s
+}
+
+// exchange returns the store's currency and its rate, if a multi-currency plugin has recorded them in the order.
+func (o *wooOrder) exchange() stores.Exchange {
+	for _, keys := range [][2]text{
+		{"_wcpay_multi_currency_order_default_currency", "_wcpay_multi_currency_order_exchange_rate"}, // WooPayments
+		{"_woocs_order_base_currency", "_woocs_order_rate"},                                           // FOX
+	} {
+		var currency, rate text
+		if o.readMeta(keys[0], &currency) && o.readMeta(keys[1], &rate) {
+			return newExchange(currency, rate.number(), decimal.NewFromInt(1))
+		}
+	}
+	var rates map[text]struct { // CURCY
+		Rate   text
+		IsMain text `json:"is_main"`
+	}
+	if o.readMeta("wmc_order_info", &rates) {
+		for _, currency := range slices.Sorted(maps.Keys(rates)) {
+			if rates[currency].IsMain == "1" {
+				return newExchange(currency, rates[o.Currency].Rate.number(), rates[currency].Rate.number())
+			}
+		}
+	}
+	return stores.Exchange{}
+}
+
+// readMeta decodes the metadata with the given key into v, and reports whether it exists and has that form.
+func (o *wooOrder) readMeta(key text, v any) bool {
+	for _, meta := range o.Meta {
+		if meta.Key == key {
+			return json.Unmarshal(meta.Value, v) == nil
+		}
+	}
+	return false
 }
 
 // spentGiftCards returns the amount that was paid with gift cards.

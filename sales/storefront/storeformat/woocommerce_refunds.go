@@ -61,13 +61,15 @@ type wooPart struct {
 	isGoods        bool
 }
 
-// price returns the price of some units of p with tax, and that of their goods.
-func (p *wooPart) price(units int64) (gross, goods int64) {
+// price returns the possible prices of some units of p with tax, in ascending order, and the price of their goods.
+// A shop rounds either the net price and the tax, or their sum.
+func (p *wooPart) price(units int64) (gross []int64, goods int64) {
 	share := func(amount int64) int64 { return (2*amount*units + p.quantity) / (2 * p.quantity) }
 	if p.isGoods {
 		goods = share(p.net)
 	}
-	return share(p.net) + share(p.tax), goods
+	apart, together := share(p.net)+share(p.tax), share(p.net+p.tax)
+	return slices.Compact([]int64{min(apart, together), max(apart, together)}), goods
 }
 
 func (o *wooOrder) refundableParts(a *amountReader, scale int32) (parts []wooPart) {
@@ -130,10 +132,12 @@ func (s *wooSearch) try(from, n int, missing, goods int64) {
 		for s.units[i] = 1; s.units[i] <= s.parts[i].left; s.units[i]++ {
 			gross, more := s.parts[i].price(s.units[i])
 			s.steps++
-			if gross > missing || s.steps > maxWooSteps {
+			if gross[0] > missing || s.steps > maxWooSteps {
 				break
 			}
-			s.try(i+1, n-1, missing-gross, goods+more)
+			for _, price := range gross {
+				s.try(i+1, n-1, missing-price, goods+more)
+			}
 		}
 		s.units[i] = 0
 	}
