@@ -34,7 +34,8 @@ func TestStatementsEqualTheBooksOfTheModels(t *testing.T) {
 			for seed := range *histories {
 				t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 					s := newShop(t, store.kind, store.coupons)
-					h := store.history(storemodel.Options{Seed: seed, Start: connected, Coupons: store.coupons, Click: s.click})
+					s.setCouponWins(seed%3 == 2)
+					h := store.history(storemodel.Options{Seed: seed, Start: connected, Coupons: store.coupons, CouponWins: s.CouponWins(), Click: s.click})
 					s.deliver(h.Events, seed)
 					orders += len(h.Orders)
 					for i, difference := range s.compare(h.Orders, store.coupons) {

@@ -35,6 +35,8 @@ type shopifyOrder struct {
 	shipping                   value
 	duties                     int64
 	shippingGone, dutiesGone   bool
+	dutiesIncluded             bool   // whether the subtotal includes the duties
+	cart                       string // the attribute at the time of the checkout
 	presentment                currency
 	rate                       int64
 	refunds                    []*shopifyRefund
@@ -83,6 +85,7 @@ func Shopify(opts Options) History {
 		{"add an item", extensible, func(o order) { s.edit(o, false, true) }},
 		{"remove an item", func(o order) bool { return editable(o) && len(o.removable()) > 1 }, func(o order) { s.edit(o, true, false) }},
 		{"exchange", func(o order) bool { return extensible(o) && len(o.removable()) > 0 }, func(o order) { s.edit(o, true, true) }},
+		{"return an item for a cheaper one", func(o order) bool { return editable(o) && refundable(o) && len(o.removable()) > 0 }, s.returnForCheaper},
 		{"discount", func(o order) bool { return editable(o) && o.discountable() != nil }, s.discount},
 		{"refund what is owed", func(o order) bool { return o.owed.money > 0 }, s.refundOwed},
 		{"refund items", func(o order) bool { return refundable(o) && len(o.removable()) > 0 }, s.refundItems},
@@ -146,6 +149,7 @@ func (s *shopify) checkout(b *buyer) *shopifyOrder {
 	if s.chance(35) {
 		clicked, o.attribute = s.click(60, 5)
 	}
+	o.cart = o.attribute
 	o.codes = s.randomCodes()
 	o.partner = s.partnerOf(clicked, o.codes...)
 	free := s.chance(10)
@@ -211,6 +215,7 @@ func (s *shopify) addExtras(o *shopifyOrder) {
 		if s.chance(50) {
 			s.note("duties")
 			o.duties = s.between(200, 1500)
+			o.dutiesIncluded = s.chance(50)
 		}
 	}
 }
@@ -291,6 +296,18 @@ func (s *shopify) edit(o *shopifyOrder, remove, add bool) {
 		additions = append(additions, object{"id": l.id, "delta": l.quantity})
 	}
 	s.finishEdit(o, additions, removals)
+}
+
+// returnForCheaper exchanges an item through a return, whose refund lists the item but pays back only the difference.
+func (s *shopify) returnForCheaper(o *shopifyOrder) {
+	returned, added := pick(s.simulation, o.removable()...), s.newLine(0)
+	added.quantity = 1
+	added.price = s.part(s.shown(returned.unit))
+	added.unit = s.taxed(added.price)
+	o.lines = append(o.lines, added)
+	o.remove(returned.unit)
+	o.add(added.unit)
+	s.refund(o, &shopifyRefund{items: []shopifyRefundItem{{returned, 1}}, restock: "return"}, o.owed)
 }
 
 func (s *shopify) discount(o *shopifyOrder) {
@@ -455,8 +472,14 @@ func (s *shopify) renew(first *shopifyOrder) {
 	}
 	o.lines, o.shipping, o.presentment, o.rate = s.renewLines(first.lines, len(o.codes) > 0), first.shipping, first.presentment, first.rate
 	o.partner, o.renewal, sub.paid = first.partner, sub.paid, true
+	if s.chance(50) {
+		o.attribute = first.cart
+	}
 	for _, other := range s.orders {
 		rival := other != first && other.buyer == o.buyer && other.source == "web" && other.paid
+		if o.attribute != "" && !sub.trial && !s.CouponWins && first.created.Sub(other.created) > 2*time.Hour {
+			continue // The renewal repeats a click that came after the rival.
+		}
 		if rival && (other.partner != o.partner || sub.trial) {
 			o.hidden = hiddenShopifyRenewal
 		}

@@ -86,6 +86,9 @@ func (s *shopify) totals(o *shopifyOrder, current bool) shopifyTotals {
 	if !current || !o.dutiesGone {
 		t.duties = o.duties
 		t.total += o.duties
+		if o.dutiesIncluded {
+			t.subtotal += o.duties
+		}
 	}
 	return t
 }
@@ -143,6 +146,7 @@ func (s *shopify) orderJSON(o *shopifyOrder) object {
 		body["landing_site"] = "/products/mug?cid=" + o.landing + "&utm_source=partner"
 	}
 	if o.duties > 0 {
+		body["duties_included"] = o.dutiesIncluded
 		body["original_total_duties_set"], body["current_total_duties_set"] = s.moneySet(o, original.duties), s.moneySet(o, current.duties)
 	}
 	return s.withMoney(o, body, map[string]int64{
@@ -187,10 +191,14 @@ func (s *shopify) shippingJSON(o *shopifyOrder) object {
 
 func (s *shopify) refundJSON(o *shopifyOrder, r *shopifyRefund) object {
 	items, adjustments, shippingLines, transactions := []object{}, []object{}, []object{}, []object{}
-	for _, item := range r.items {
+	for i, item := range r.items {
 		price, tax := s.lineAmounts(item.line)
+		subtotal := price * item.count
+		if i == 0 && r.duties && o.dutiesIncluded {
+			subtotal += o.duties
+		}
 		body := object{"line_item_id": item.id, "quantity": item.count, "restock_type": r.restock, "line_item": s.lineJSON(o, item.line)}
-		s.withMoney(o, body, map[string]int64{"subtotal": price * item.count, "total_tax": tax * item.count})
+		s.withMoney(o, body, map[string]int64{"subtotal": subtotal, "total_tax": tax * item.count})
 		// Unlike all other amounts, these two are JSON numbers.
 		body["subtotal"], body["total_tax"] = json.Number(body["subtotal"].(string)), json.Number(body["total_tax"].(string))
 		items = append(items, body)

@@ -11,7 +11,7 @@
 //  4. One payment counts once. A gift card or Shopify's store credit counts when it is spent. Stripe's customer balance is not new money, so
 //     neither crediting it nor spending it changes revenue.
 //  5. An order belongs to the partner of the latest click that the store saw before it, or else of the first partner's coupon that it had
-//     when it was paid. Renewals belong to the partner of the subscription's first order.
+//     when it was paid. [Options.CouponWins] reverses that order. Renewals belong to the partner of the subscription's first order.
 //  6. As in WooCommerce's own reports, an order that is paid on delivery counts from when it is processed until it is canceled, and an order
 //     in the trash doesn't count.
 //
@@ -32,6 +32,8 @@ type Options struct {
 	Seed    uint64
 	Start   time.Time         // the history's first moment; it lasts at most 80 days
 	Coupons map[string]string // each partner's code, which for Stripe is the promotion code's ID
+	// CouponWins gives an order to the partner of its coupon even if it has a click.
+	CouponWins bool
 
 	// Click makes a click on the partner's link at the given time, and returns its click ID.
 	Click func(partner string, at time.Time) string
@@ -234,9 +236,9 @@ func (s *simulation) randomCodes() []string {
 	return slices.Compact(codes)
 }
 
-// partnerOf returns clicked if it is set, and otherwise the owner of the first code that has one.
+// partnerOf chooses between clicked, which may be empty, and the owner of the first code that has one.
 func (s *simulation) partnerOf(clicked string, codes ...string) string {
-	if clicked != "" {
+	if clicked != "" && !s.CouponWins {
 		return clicked
 	}
 	for _, code := range codes {
@@ -246,7 +248,7 @@ func (s *simulation) partnerOf(clicked string, codes ...string) string {
 			}
 		}
 	}
-	return ""
+	return clicked
 }
 
 // orNull returns v, or nil if v is its type's zero value.

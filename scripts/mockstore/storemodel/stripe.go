@@ -289,9 +289,15 @@ func (s *stripe) sendInvoice(p *stripePayment) {
 		s.emitDiscount("customer.discount.created", p, replaced)
 		s.emitDiscount("customer.discount.deleted", p, replaced)
 	}
+	inDebt := p.buyer.credit == 0 && s.chance(25)
+	if inDebt {
+		s.note("collects an earlier debt")
+		p.buyer.credit = -s.randomPrice()
+		p.due.money -= p.buyer.credit
+	}
 	s.finalize(p, "manual")
 	s.emitDiscount("customer.discount.created", p, p.discount)
-	if !p.paid && s.chance(30) {
+	if !p.paid && (inDebt || s.chance(30)) {
 		s.maybeWait()
 		s.payInvoice(p)
 	}

@@ -34,6 +34,7 @@ type wooOrder struct {
 	giftCard                            int64 // the amount paid with a gift card, by which the order's total is lower
 	shippingLeft, feeLeft               int64 // what can still be refunded of each, with tax
 	refunds                             []wooRefund
+	foreign                             bool          // whether the buyer pays in another currency, through WooPayments
 	subOrders                           []int64       // in a marketplace, one for each line
 	subscription                        *subscription // set in all orders of a subscription
 }
@@ -44,8 +45,8 @@ type wooRefund struct {
 	line           *line // the only line that it names, if any
 }
 
-// WooCommerce returns a random history of a WooCommerce store that has the Subscriptions and Gift Cards extensions, the Dokan marketplace, and
-// the Stripe gateway.
+// WooCommerce returns a random history of a WooCommerce store that has the Subscriptions, Deposits and Gift Cards extensions, the Dokan
+// marketplace, the Stripe gateway, and WooPayments' currencies.
 func WooCommerce(opts Options) History {
 	w := &woo{simulation: newSimulation(opts, 1000)}
 	w.zone, w.refundTax = time.FixedZone("", pick(w.simulation, -5, 0, 9)*3600), w.chance(50)
@@ -75,6 +76,7 @@ func WooCommerce(opts Options) History {
 		{"refund an amount", func(o order) bool { return refundable(o) && o.kept.money > 1 }, w.refundAmount},
 		{"refund everything", refundable, w.refundEverything},
 		{"cancel", func(o order) bool { return o.giftCard == 0 && !o.hasGiftCard() }, w.cancel},
+		{"pay the balance of a deposit", func(o order) bool { return simple(o) && o.balanced() && o.subscription == nil }, w.payBalance},
 		{"trash", simple, w.trash},
 		{"dispute", func(o order) bool { return simple(o) && o.balanced() && o.gateway == "stripe" }, w.dispute},
 		{"renew", subscribed, w.renew},
@@ -106,6 +108,14 @@ func (o *wooOrder) bookTotal() {
 
 func (w *woo) checkout(b *buyer) *wooOrder {
 	o := w.newOrder(b, pick(w.simulation, "checkout", "store-api"))
+	if o.via == "store-api" && w.chance(50) {
+		w.note("opened the checkout earlier")
+		o.created = w.now.Add(-150 * time.Minute)
+	}
+	if w.chance(20) {
+		w.note("pays in another currency")
+		o.foreign = true
+	}
 	if w.chance(50) {
 		o.clicked, o.click = w.click(120, 5)
 	}
@@ -210,6 +220,26 @@ func (w *woo) pay(o *wooOrder) {
 	}
 	w.markPaid(o)
 	w.emitOrder(o, "order.updated")
+}
+
+// payBalance takes what o has paid to be a deposit. The rest is paid through a further order, which names o as its parent.
+func (w *woo) payBalance(o *wooOrder) {
+	rest := &wooOrder{number: w.newID(), created: w.now, status: "pending", gateway: "stripe", via: "wc_deposits", foreign: o.foreign}
+	rest.buyer = o.buyer
+	rest.lines = []*line{w.newLine(0)}
+	rest.bookTotal()
+	emit := func(topic string) {
+		rest.updated = w.now
+		body := w.orderJSON(rest)
+		body["parent_id"] = o.number
+		w.emit(topic, body)
+	}
+	emit("order.created")
+	w.wait(day)
+	w.markPaid(rest)
+	emit("order.updated")
+	o.kept = o.kept.plus(rest.kept)
+	o.closed = true
 }
 
 func (w *woo) setStatus(o *wooOrder, status string) {

@@ -2,6 +2,7 @@ package storemodel
 
 import (
 	"encoding/json"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -47,7 +48,11 @@ func wooMeta(key, value string) object { return object{"key": key, "value": valu
 
 // orderJSON returns an order of the REST API, version 3. Only total includes tax, whatever the shop's prices do, and refunds change no total.
 func (w *woo) orderJSON(o *wooOrder) object {
-	format := w.currency.format
+	shown, rate := w.currency, int64(1)
+	if o.foreign {
+		shown, rate = w.currency.presentment()
+	}
+	format := func(amount int64) string { return shown.format(amount * rate) }
 	var items, undiscounted value // money includes the tax, and goods the gift cards
 	lines := []object{}
 	for _, l := range o.lines {
@@ -85,13 +90,18 @@ func (w *woo) orderJSON(o *wooOrder) object {
 	}
 	body := object{
 		"id": o.number, "number": strconv.FormatInt(o.number, 10), "parent_id": 0, "status": o.status, "created_via": o.via, "customer_id": o.buyer.id,
-		"currency": w.currency.code, "prices_include_tax": w.taxIncluded, "payment_method": o.gateway, "transaction_id": o.transaction,
+		"currency": shown.code, "prices_include_tax": w.taxIncluded, "payment_method": o.gateway, "transaction_id": o.transaction,
 		"discount_total": format(discounts.goods), "discount_tax": format(discounts.tax()), "cart_tax": format(cart.tax()),
 		"shipping_total": format(o.shipping.goods), "shipping_tax": format(o.shipping.tax()),
 		"total": format(cart.money + o.shipping.money - o.giftCard), "total_tax": format(cart.tax() + o.shipping.tax()),
 		"line_items": lines, "coupon_lines": coupons, "refunds": refunds, "meta_data": o.metadata(), "gift_cards": []object{},
 		"shipping_lines": charge([]object{}, "method_title", "Flat rate", o.shipping),
 		"fee_lines":      charge(charge([]object{}, "name", "Handling", o.fee), "name", "Discount", o.discount.times(-1)),
+	}
+	if o.foreign {
+		unit := int64(math.Pow10(w.currency.decimals))
+		body["meta_data"] = append(o.metadata(),
+			wooMeta("_wcpay_multi_currency_order_exchange_rate", format(unit)), wooMeta("_wcpay_multi_currency_order_default_currency", w.currency.code))
 	}
 	if o.giftCard > 0 {
 		body["gift_cards"] = []object{{"id": o.buyer.id, "code": "ABCD-EFGH-IJKL-MNOP", "amount": json.Number(format(o.giftCard))}}
