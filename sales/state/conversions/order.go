@@ -19,11 +19,11 @@ type Order struct {
 	Coupon string // a partner's coupon that the buyer used; may be empty
 	// BoughtBy has the partners whose email address the buyer gave. It is set only from [module.LevelCredit] on.
 	BoughtBy PartnerSet
-	// Placed is when the order was placed, in Unix seconds. It is set only from [module.LevelAccounts] on.
+	// Placed is when the order was placed, in Unix microseconds. It is set only from [module.LevelAccounts] on.
 	Placed int64
 }
 
-func (o *Order) placedAt() time.Time { return time.Unix(o.Placed, 0).UTC() }
+func (o *Order) placedAt() time.Time { return time.UnixMicro(o.Placed).UTC() }
 
 func (o *Order) append(dst []byte) []byte {
 	dst = record.AppendString(record.AppendString(record.AppendString(dst, o.Store), o.Number), o.Coupon)

@@ -335,7 +335,7 @@ func (m *merger) reportOf(o *order, r *Result) (report conversions.OrderReport, 
 	}
 	report.Order, report.CouponPartner = conversions.Order{Store: m.store.Name, Number: r.Number, Coupon: credit.Coupon, BoughtBy: o.boughtBy}, credit.Partner
 	if m.corrected {
-		report.Order.Placed = o.placed.Unix()
+		report.Order.Placed = o.placed.UnixMicro()
 		report.CouponWins = m.couponWins
 	}
 	var decided *conversions.Entry
