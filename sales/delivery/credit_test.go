@@ -79,3 +79,34 @@ func TestPostbackHasTheCommissionOfTheSalesTime(t *testing.T) {
 		}
 	}
 }
+
+func TestPartnerIsNotToldOfALostClickThatMayBeAnothers(t *testing.T) {
+	s, terms := newFakeStore(), &commission.Terms{Percent: "10"}
+	s.entries = map[string]*conversions.Entry{"t": {Slug: "go/deal", Versions: make([]conversions.EntryVersion, 1)}}
+	s.addPartner("mia", func(p *partners.Partner) { p.Links, p.Commission = []string{"go/deal"}, terms })
+	v := version(1, "click", conversions.Sale, time.Now())
+	for _, want := range []partners.Routing{{Number: 1, To: []string{"mia"}}, {Number: 1, Lost: true}} {
+		if diff := cmp.Diff(want, (&router{Sender: testSender(s, nil)}).selectPartners(&v, attribution.Result{})); diff != "" {
+			t.Errorf("with %d partners (-want +got):\n%s", len(s.partners), diff)
+		}
+		s.addPartner("acme", func(p *partners.Partner) { p.Params, p.Commission = map[string]string{"sub1": "acme"}, terms })
+	}
+}
+
+func TestWinningCouponLearnsNothingOfAnotherPartnersClick(t *testing.T) {
+	queries := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { queries <- r.URL.RawQuery }))
+	defer server.Close()
+	s, leo := newFakeStore(), partners.Default()
+	s.settings.PrivateNetworks = []string{"127.0.0.0/8"}
+	s.entries = map[string]*conversions.Entry{"t": {Slug: "go/deal", Attribution: conversions.Attribution{Partner: "leo", ByCoupon: true}}}
+	s.addPartner("mia", func(p *partners.Partner) { p.Links, p.Commission = []string{"go/deal"}, &commission.Terms{Percent: "10"} })
+	leo.URL, leo.Coupons = server.URL+"/?slug={slug}&sub1={sub1}", []string{"LEO10"}
+	b := partners.Postback{Pending: version(1, "click", conversions.Sale, time.Now()).Pending, Origin: originWithQuery("sub1=story").Origin}
+	if r := testSender(s, nil).sendAsBooked(t.Context(), "leo", leo, &b); !r.sent {
+		t.Fatal(r.message)
+	}
+	if got, want := <-queries, "slug=&sub1="; got != want {
+		t.Errorf("Leo got %s, want %s", got, want)
+	}
+}

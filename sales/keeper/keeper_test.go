@@ -47,7 +47,7 @@ func (s *fakeStore) At(uint64, time.Time) (partners.Past, error) {
 	return partners.Past{Partners: s.InOrder()}, nil
 }
 
-func (s *fakeStore) CouponOwner(string, time.Time) (string, error) { return "", nil }
+func (s *fakeStore) CouponOwner(string, time.Time) (string, error) { return "anna", nil }
 
 func (s *fakeStore) PartnerParameters() []string { return []string{"via"} }
 
@@ -87,6 +87,15 @@ func TestLookupChoosesPartnerAndRetry(t *testing.T) {
 		if diff := cmp.Diff(tt.want, got, cmpopts.EquateEmpty()); diff != "" || err != nil {
 			t.Errorf("%s: error %v (-want +got):\n%s", tt.name, err, diff)
 		}
+	}
+}
+
+func TestCouponDoesNotGetALostClickThatMayHaveAPartner(t *testing.T) {
+	k := &Keeper{Store: &fakeStore{}, Partners: &fakeStore{}, Now: func() time.Time { return noon }}
+	e := &conversions.Entry{Tags: []string{"shared"}, Order: conversions.Order{Coupon: "ANNA10"}, Versions: []conversions.EntryVersion{{Source: conversions.SourceStore}}}
+	got, err := k.lookup(credit.New(k.Store, k.Partners), conversions.Unattributed{Entry: e, MissingSince: noon.Add(-missingTimeout)}, attribution.Result{})
+	if diff := cmp.Diff(conversions.Attribution{Doubts: conversions.ClickLost}, got.Attribution, cmpopts.EquateEmpty()); diff != "" || err != nil {
+		t.Errorf("error %v (-want +got):\n%s", err, diff)
 	}
 }
 
