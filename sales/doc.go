@@ -37,7 +37,7 @@
 // Package [turnout/sales/storefront] receives the webhook events of Stripe, Shopify and
 // WooCommerce, which package [turnout/sales/storefront/storeformat] verifies and parses. Package
 // [turnout/sales/state/stores] merges the events of each order, and the resulting versions enter the
-// path above at step 3.
+// path above at step 3. Package [turnout/sales/storelink] makes partners' links suit those stores.
 //
 // # File imports
 //

@@ -24,6 +24,7 @@ import (
 	"turnout/raftstore/state/history"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/partners"
+	"turnout/sales/storelink"
 )
 
 // Store is the part of [raftstore.Store] that an import needs.
@@ -53,6 +54,7 @@ type Options struct {
 
 	Query        link.QueryMode // of each row's link, if it is new
 	ProductLinks bool           // also create each row's [ShopLink]
+	StoreKinds   []string       // of the connected stores, with which the new links must work
 }
 
 // A Plan is the result of reading a table.
@@ -195,6 +197,7 @@ func (p *Plan) add(v salesapi.ImportedPartner) error {
 	default:
 		p.Created++
 	}
+	p.warnIfCutOff(&v)
 	p.Partners = append(p.Partners, v)
 	return nil
 }
@@ -313,13 +316,14 @@ func (p *Plan) newLink(v *salesapi.ImportedPartner) (*link.Link, error) {
 	if err := l.Validate(&p.settings); err != nil {
 		return nil, err
 	}
+	l.Target = storelink.Fit(l.Target, p.options.StoreKinds...)
 	v.Slug, v.Target = l.Slug, l.Target
 	switch old, err := p.store.Get(l.Key()); {
 	case errors.Is(err, raftstore.ErrNotFound):
 		return l, nil
 	case err != nil:
 		return nil, err
-	case old.Target != l.Target || !slices.Contains(old.Tags, v.Name):
+	case storelink.Fit(old.Target, p.options.StoreKinds...) != l.Target || !slices.Contains(old.Tags, v.Name):
 		return nil, advice.Newf("the link /%s already exists with another destination or tag; choose another name, or add a column for the slug", api.Clip(l.Slug)).WithCode(advice.NameTaken)
 	}
 	return nil, nil

@@ -11,6 +11,8 @@ import (
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/sales/salesapi"
+	"turnout/sales/state/stores"
+	"turnout/sales/storelink"
 )
 
 // webAddress matches a canonical target, and captures its origin and its query.
@@ -64,4 +66,12 @@ func (p *Plan) newShopLink(v *salesapi.ImportedPartner) (*link.Link, error) {
 		return nil, advice.Newf("the link /%s, which product links need, already exists with another tag; choose another name, or add a column for the slug", api.Clip(l.Slug)).WithCode(advice.NameTaken)
 	}
 	return nil, nil
+}
+
+// warnIfCutOff adds a notice if the path of v's destination leaves no room for the click ID in a Shopify order.
+func (p *Plan) warnIfCutOff(v *salesapi.ImportedPartner) {
+	if slices.Contains(p.options.StoreKinds, stores.Shopify) && !storelink.Works(v.Target, stores.Shopify) {
+		const notice = "the destination is so long that Shopify cuts the click ID off; shorten it, or add the shop script"
+		p.Notices = append(p.Notices, api.Notice{Line: v.Line, Notice: notice, Times: 1})
+	}
 }
