@@ -3167,6 +3167,47 @@ paths:
         '200': {$ref: '#/components/responses/LedgerConversion'}
         default: {$ref: '#/components/responses/Problem'}
 
+  /v1/stores/{name}/links:
+    get:
+      tags: [clicks]
+      operationId: listStoreLinks
+      summary: List the partners' links whose click ID a store would miss without the shop script
+      description: |
+        Scope `manage`. WooCommerce needs a UTM parameter in a destination, and Shopify needs the click ID
+        within the first 255 characters of its path and query.
+      parameters:
+        - {name: name, in: path, required: true, description: The store's name, schema: {type: string}}
+        - {$ref: '#/components/parameters/min_index'}
+        - {$ref: '#/components/parameters/consistent'}
+      responses:
+        '200':
+          description: The first 2,000 such links
+          headers: {Turnout-Index: {$ref: '#/components/headers/Turnout-Index'}}
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                required: [links, total]
+                properties:
+                  total: {type: integer, description: The number of such links}
+                  links:
+                    type: array
+                    items:
+                      type: object
+                      additionalProperties: false
+                      required: [domain, slug, match, revision, target, problem]
+                      properties:
+                        domain: {type: string}
+                        slug: {type: string}
+                        match: {type: string}
+                        revision: {type: integer}
+                        target: {type: string, description: A destination that has the problem}
+                        problem: {type: string}
+                        correction: {type: object, description: The body of a PATCH request that corrects the link; absent if its path is too long}
+        '404': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
+
   /v1/stores/{name}/events:
     get:
       tags: [clicks]
@@ -3675,6 +3716,8 @@ components:
               console_url: {type: string, description: The address of the public console; absent if that is off}
               program_name: {type: string, description: The setting of that name; absent if it isn't set}
               program_payment_terms: {type: string, description: The setting of that name; absent if it isn't set}
+              coupon_wins: {type: boolean, description: The setting `conversions.coupon_wins`; absent means false}
+              store_kinds: {type: array, items: {type: string}, description: The kinds of the connected stores; absent if there are none}
               coupon_links: {type: boolean, description: 'A Shopify store is connected, so links to it can apply coupons; absent means false'}
               person:
                 type: object
@@ -4183,6 +4226,7 @@ components:
         allowed_sources: {type: array, maxItems: 1000, items: {type: string}, description: Networks that can report without a token}
         default_currency: {type: string, description: Currency of payouts that don't have one; default USD}
         add_up: {type: boolean, description: 'Add up the sales of a click that have no order number. An equal one within ten minutes counts as a repeat, and those in a second currency are a separate conversion, with the currency as `txid`. Default false: the last one replaces the previous ones'}
+        coupon_wins: {type: boolean, description: 'Give an order with one partner''s click and another''s coupon to the coupon''s partner. A change applies only to new orders; absent means false'}
         exchange_rates: {type: object, maxProperties: 200, additionalProperties: {type: string}, description: 'Value of one unit of a currency in the default one, such as `{"EUR": "1.08"}`; reports use it to sort'}
     FraudPolicy:
       type: object

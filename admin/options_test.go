@@ -257,7 +257,7 @@ func (o *options) areas() admin.Options {
 			Stores: o.Stores, StoreEvents: o.StoreEvents, Secrets: n,
 			Mappings: o.Mappings, ConversionFiles: o.ImportConversions, CostFiles: o.ImportCosts,
 		},
-		Partners: &partnersapi.API{Store: o.Store, Node: n, Partners: o.Partners, Statements: o.Statements, Conversions: o.Conversions, Secrets: n},
+		Partners: &partnersapi.API{Store: o.Store, Node: n, Partners: o.Partners, Statements: o.Statements, Conversions: o.Conversions, Secrets: n, Stores: o.Stores},
 		Settings: &settings.API{Store: o.Store, Node: n, Certificates: n, GeoIP: o.GeoIP, SSO: o.SSO},
 		Cluster:  &cluster.API{Store: o.Store, Node: n, Alerts: o.Alerts, Metrics: o.Metrics, Datasets: n, Postbacks: n},
 		Console:  &console.API{},

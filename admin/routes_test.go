@@ -79,6 +79,7 @@ var routeCases = []struct {
 	{call: call{method: "DELETE", path: "/v1/partners/acme"}, status: 204, scope: "links:write", conflict: map[string]string{"If-Match": `"1"`}},
 	{call: call{method: "GET", path: "/v1/stores"}, status: 200, scope: "links:write"},
 	{call: call{method: "GET", path: "/v1/stores/shop"}, status: 200, scope: "links:write"},
+	{call: call{method: "GET", path: "/v1/stores/shop/links"}, status: 200, scope: "links:write"},
 	{call: call{method: "GET", path: "/v1/stores/shop/events"}, status: 200, scope: "clicks:read"},
 	{call: call{method: "PUT", path: "/v1/stores/shop", body: `{"kind":"shopify","secret":"s"}`}, status: 200, scope: "links:write", badBody: `{"kind":"etsy"}`, badProblem: "invalid", conflict: map[string]string{"If-None-Match": "*"}},
 	{call: call{method: "DELETE", path: "/v1/stores/shop"}, status: 204, scope: "links:write", conflict: map[string]string{"If-Match": `"1"`}},

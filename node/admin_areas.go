@@ -115,6 +115,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Statements:  statements.Of(n.store),
 			Conversions: ledger,
 			Secrets:     n.secrets,
+			Stores:      stores.Of(n.store),
 		},
 		Settings: &settings.API{
 			Store:        n.store,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"turnout/admin/route"
@@ -13,6 +14,7 @@ import (
 	"turnout/raftstore/module"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
+	"turnout/sales/storelink"
 )
 
 // sessionCookie is the name of the cookie that holds a console user's token or session. It is HttpOnly
@@ -65,6 +67,9 @@ type sessionResponse struct {
 	Domains []string `json:"domains,omitempty"`
 
 	Partner *salesapi.PartnerProfile `json:"partner,omitempty"` // nil unless the token is bound to a partner
+
+	CouponWins bool     `json:"coupon_wins,omitempty"` // the setting of that name
+	StoreKinds []string `json:"store_kinds,omitempty"` // of the connected stores
 }
 
 // A sessionPerson describes a user as the provider has reported them.
@@ -219,7 +224,9 @@ func (a *API) describeCaller(w *route.Response, r *route.Request) error {
 	settings, _ := a.Store.SettingsWithRevision()
 	it := sessionResponse{By: a.Router.Author(r).Name, Scopes: route.ToStrings(r.Caller.Scopes), PublicURL: settings.PublicURL}
 	it.ProgramName, it.ProgramPaymentTerms = settings.ProgramName, settings.ProgramPaymentTerms
-	it.CouponLinks = a.hasShopifyStore()
+	it.CouponWins = settings.ConversionSettings().CouponWins
+	it.StoreKinds = storelink.Kinds(a.Stores.Stores())
+	it.CouponLinks = slices.Contains(it.StoreKinds, stores.Shopify)
 	if r.Caller.Partner() == "" {
 		it.ConsoleURL = settings.ConsoleURL()
 	}
@@ -259,14 +266,4 @@ func (a *API) signOut(w *route.Response, r *route.Request) error {
 	c.MaxAge = -1
 	http.SetCookie(w, c)
 	return w.Empty(http.StatusNoContent)
-}
-
-// hasShopifyStore reports whether a Shopify store is connected.
-func (a *API) hasShopifyStore() bool {
-	for _, store := range a.Stores.Stores() {
-		if store.Value.Kind == stores.Shopify {
-			return true
-		}
-	}
-	return false
 }

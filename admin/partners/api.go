@@ -23,6 +23,7 @@ type API struct {
 	Statements  Statements
 	Conversions sales.Conversions
 	Secrets     sales.Secrets
+	Stores      sales.Stores
 }
 
 // Store is the subset of [raftstore.Store] that this package uses; the methods are documented there.

@@ -20,6 +20,7 @@ import (
 	"turnout/sales/state/commission"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/partners"
+	"turnout/sales/storelink"
 )
 
 func (a *API) listPartners(w *route.Response, _ *route.Request) error {
@@ -261,6 +262,7 @@ var partnerImportParams = []string{"dry_run", "column", "skip_column", "commissi
 // importPartners creates the partners in the request body and their links, unless a row is invalid.
 func (a *API) importPartners(w *route.Response, r *route.Request) (err error) {
 	o := partnerfile.Options{SkipColumns: r.Query["skip_column"], Commission: strings.TrimSpace(r.Query.Get("commission")), Target: r.Query.Get("target")}
+	o.StoreKinds = storelink.Kinds(a.Stores.Stores())
 	if o.Columns, err = r.Columns(); err != nil {
 		return err
 	}

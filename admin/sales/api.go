@@ -9,6 +9,7 @@ import (
 	"turnout/api"
 	"turnout/internal/sheet"
 	"turnout/sales/salesapi"
+	"turnout/sales/storelink"
 )
 
 // API has the dependencies of the handlers. All fields are required unless their comment states otherwise.
@@ -35,6 +36,7 @@ type API struct {
 // Store is the subset of [raftstore.Store] that this package uses; the methods are documented there.
 type Store interface {
 	reporting.Store
+	storelink.Store
 	AppliedIndex() uint64
 	Linearize(ctx context.Context) error
 }
@@ -219,6 +221,12 @@ func (a *API) Routes() []route.Route {
 		ViaReplica: true,
 		Wait:       true,
 		Handle:     a.deleteStore,
+	}, {
+		Pattern: "GET /v1/stores/{name}/links",
+		Needs:   route.Manage,
+		Reach:   route.PublicConsole,
+		Read:    true,
+		Handle:  a.listStoreLinks,
 	}, {
 		Pattern: "GET /v1/stores/{name}/events",
 		Needs:   route.Manage,

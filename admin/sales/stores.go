@@ -14,6 +14,7 @@ import (
 	"turnout/raftstore"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/stores"
+	"turnout/sales/storelink"
 )
 
 // Stores holds the settings of the connected stores. The methods are documented in [stores.Registry].
@@ -108,6 +109,19 @@ func (a *API) getStore(w *route.Response, r *route.Request) error {
 		return storeNotFound(r.Param)
 	}
 	return w.Versioned(r, v.Revision, a.describeStore(v))
+}
+
+// listStoreLinks lists the partners' links that don't work with a store.
+func (a *API) listStoreLinks(w *route.Response, r *route.Request) error {
+	v, ok := a.Stores.Stores()[r.Param]
+	if !ok {
+		return storeNotFound(r.Param)
+	}
+	found, err := storelink.List(r.Context(), a.Store, a.Partners.Partners(), v.Value.Kind)
+	if err != nil {
+		return err
+	}
+	return w.JSON(http.StatusOK, found)
 }
 
 // storeWrite returns a write to the store named in the path, with the request's precondition.

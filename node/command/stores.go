@@ -31,6 +31,7 @@ func storesCommand() *cobra.Command {
 		storesSetCommand(),
 		rmCommand("rm NAME...", "Disconnect stores; their conversions stay", "the names of stores", storePath),
 		storesCreditCommand(),
+		storesLinksCommand(),
 	))
 }
 
