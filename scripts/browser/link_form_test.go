@@ -60,7 +60,7 @@ func TestCreateAndEditLink(t *testing.T) {
 	p.click("Create link")
 	p.waitText("Link created. Destination URL: ", "Visitors from Switzerland or Austria on mobile, except those with src=mail")
 	l := n.storedLink("hats")
-	if want := "https://shop.example/de/Summer_Hats.html?x={{clik_id}}&utm_campaign=Hats%20%26%20caps&country={country}&cid={click_id}#top"; l.Target != want {
+	if want := "https://shop.example/de/Summer_Hats.html?cid={click_id}&x={{clik_id}}&utm_campaign=Hats%20%26%20caps&country={country}#top"; l.Target != want {
 		t.Errorf("the target is\n%s, want\n%s", l.Target, want)
 	}
 	if l.Note != xssPayload || !slices.Equal(l.Tags, []string{"summer", "<i>tag</i>"}) {

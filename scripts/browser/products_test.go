@@ -134,7 +134,7 @@ func TestLinksAreGivenToPartnersWithoutTags(t *testing.T) {
 	p.click("Create link")
 	p.waitText("store.example/products/hat with MIA10")
 	p.screenshot("partner-add-link")
-	wantRedirect("/mia-hat?gclid=1", "https://store.example/discount/MIA10?variant=7&redirect=%2Fproducts%2Fhat&cid=ID&gclid=1")
+	wantRedirect("/mia-hat?gclid=1", "https://store.example/discount/MIA10?cid=ID&variant=7&redirect=%2Fproducts%2Fhat&gclid=1")
 
 	// Leo has no tag. He gets the link, but not Mia's coupon.
 	p.visit("link?slug=mia-hat&edit=1", "No partner")
@@ -144,7 +144,7 @@ func TestLinksAreGivenToPartnersWithoutTags(t *testing.T) {
 	p.fill("Partner", "leo")
 	p.click("Save")
 	p.waitText("Statistics")
-	wantRedirect("/mia-hat", "https://store.example/products/hat?variant=7&cid=ID")
+	wantRedirect("/mia-hat", "https://store.example/products/hat?cid=ID&variant=7")
 	var link struct{ Tags []string }
 	n.get("/v1/links/mia-hat", &link)
 	if len(link.Tags) > 0 {
@@ -164,6 +164,6 @@ func TestLinksAreGivenToPartnersWithoutTags(t *testing.T) {
 	p.fill("Percentage", "10")
 	p.click("Add partner")
 	p.waitText("Any page of store.example")
-	wantRedirect("/kai?gclid=1", "https://store.example/sale?utm_source=kai&page=2&cid=ID&gclid=1")
-	wantRedirect("/kai/hat", "https://store.example/hat?utm_source=kai&cid=ID")
+	wantRedirect("/kai?gclid=1", "https://store.example/sale?cid=ID&utm_source=kai&page=2&gclid=1")
+	wantRedirect("/kai/hat", "https://store.example/hat?cid=ID&utm_source=kai")
 }

@@ -4,7 +4,8 @@ import { get } from "../lib/api.js";
 import { useLoad } from "../lib/load.js";
 import { html, useState } from "../lib/preact.js";
 import { useSettled } from "../lib/typing.js";
-import { decode, suggestSlug } from "../pages/links/targets.js";
+import { isCutOff } from "../pages/links/store-fit.js";
+import { decode, splitURL, suggestSlug } from "../pages/links/targets.js";
 import { shopOf } from "../pages/partners/shop.js";
 import { valueLabel } from "../pages/reports/dimensions.js";
 import { measures, MeasureValue } from "../pages/reports/measures.js";
@@ -45,6 +46,8 @@ export function ProductLinkMaker({ shops, user }) {
         ${user.coupon_links && partner.coupons.length > 0 && html`<${SelectField} label="Coupon" options=${coupons} value=${coupon} onChange=${setCoupon} />`}
       </div>
       ${problem && !typing && html`<${Notice} tone="bad">${problem}<//>`}
+      ${address && user.coupon_links && !coupon && isCutOff(`${splitURL(page).base}?cid={click_id}`) && html`
+        <${Notice} tone="warning">This page's address is so long that the shop may not see that you sent the buyer. Share a coupon too, or link to another page.<//>`}
       ${address && html`
         <div class="product-link">
           <div class="stack">

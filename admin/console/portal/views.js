@@ -29,11 +29,15 @@ export function Earnings({ user, params }) {
     <//>`;
 }
 
+const describeCredit = (user) => (user.coupon_wins
+  ? "You get credit for a sale when the buyer uses your coupon. Your link counts too, unless the buyer uses another partner's coupon."
+  : "You get credit for a sale when the buyer follows your link. Your coupon counts too, unless the buyer came through another partner's link.");
+
 /** Links has what the partner shares, and the results of their labels. */
 export function Links({ user, params }) {
   const shops = useShops(user);
   return html`
-    <${Page} title="Links" description="You get credit for a sale when the buyer follows your link or uses your coupon.">
+    <${Page} title="Links" description=${describeCredit(user)}>
       <${Card} title="Your links and coupons"><${PartnerLinks} user=${user} /><${Coupons} codes=${user.partner.coupons} /><//>
       <${Loaded} result=${shops}>${(list) => list.length > 0 && html`
         <${ProductLinkMaker} shops=${list} user=${user} />

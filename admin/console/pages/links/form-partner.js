@@ -2,11 +2,15 @@
 import { useLoad } from "../../lib/load.js";
 import { loadPartners, partnerLabel } from "../../lib/partner-names.js";
 import { html } from "../../lib/preact.js";
+import { session } from "../../lib/session.js";
+import { Button } from "../../ui/button.js";
 import { FieldError, SelectField } from "../../ui/form.js";
+import { Notice } from "../../ui/page.js";
 import { toast } from "../../ui/toast.js";
 import { savePartner } from "../partners/form.js";
 import { couponOf, withCoupon } from "../partners/shop.js";
 import { mapDestinations, toKey } from "./form-values.js";
+import { fitStores, storeProblem } from "./store-fit.js";
 import { isWebAddress, splitURL, withClickID } from "./targets.js";
 
 const conditions = ({ tags, links }) => Math.min(tags.length, 1) + Math.min(links.length, 1);
@@ -68,8 +72,23 @@ export async function planOwner(link, name) {
 export async function assignPartner(values) {
   if (typeof values.partner !== "string") return { edited: values, updatePartners() {} };
   const { tags, updatePartners } = await planOwner({ ...values, ...toKey(values) }, values.partner);
-  const destinations = values.partner && values.macros ? mapDestinations(values, withClickID) : {};
+  const destinations = values.partner && values.macros ? mapDestinations(values, (url) => fitStores(withClickID(url), session.get().store_kinds)) : {};
   return { edited: { ...values, ...destinations, tags }, updatePartners };
+}
+
+// StoreNotice warns if a connected store would miss the click ID of a partner's link, and offers a correction if there is one.
+function StoreNotice({ form, kinds }) {
+  const { values } = form;
+  const fit = (url) => fitStores(url, kinds);
+  const typed = [values, ...values.rules, ...values.split].map((row) => row.target);
+  const saved = values.partner ? typed.map((url) => fit(withClickID(url))) : typed;
+  const broken = saved.find((url) => storeProblem(url, kinds));
+  if (!broken || !values.macros) return null;
+  const action = !storeProblem(fit(broken), kinds) && html`<${Button} onClick=${() => form.set(mapDestinations(values, fit))}>Correct destination<//>`;
+  return html`
+    <${Notice} tone="warning" action=${action}>
+      <strong>This link can lose sales, unless your store has the script.</strong> ${storeProblem(broken, kinds)}
+    <//>`;
 }
 
 /** PartnerFields chooses the link's partner and, for Shopify, the coupon that it applies. */
@@ -94,5 +113,6 @@ export function PartnerFields({ form, user }) {
       ${user.coupon_links && codes.length > 0 && html`
         <${SelectField} label="Coupon" options=${[["", "Don't apply a coupon"], ...codes.map((code) => [code, `Apply ${code} at checkout`])]}
           hint="For a destination in your Shopify store." disabled=${!takesCoupon(values.target)} value=${coupon} onChange=${(code) => form.set(applying(code))} />`}
-    </div>`;
+    </div>
+    ${name && html`<${StoreNotice} form=${form} kinds=${user.store_kinds} />`}`;
 }

@@ -70,7 +70,11 @@ export function addMacro(target, macro) {
   // A Stripe payment link passes on only its own parameter.
   if (macro === "click_id") name = /^(https:\/\/)?buy\.stripe\.com\//.test(target.trim()) ? "client_reference_id" : "cid";
   if (!["", `{${macro}}`].includes(getParameter(target, name))) name = `turnout_${macro}`;
-  return setParameter(target, name, `{${macro}}`);
+  const added = setParameter(target, name, `{${macro}}`);
+  if (macro !== "click_id") return added;
+  // The click ID comes first, because shops may cut a long address off.
+  const { base, pairs, fragment } = splitURL(added);
+  return `${base}?${[...pairs.filter(hasClickID), ...pairs.filter((pair) => !hasClickID(pair))].join("&")}${fragment}`;
 }
 
 /** withClickID adds the click ID to a web address that lacks it. */

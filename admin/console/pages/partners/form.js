@@ -6,6 +6,7 @@ import { Dialog, openDialog } from "../../ui/dialog.js";
 import { CheckboxField, FieldError, Form, Section, SelectField, splitList, TextField, useForm } from "../../ui/form.js";
 import { toast, toastError } from "../../ui/toast.js";
 import { describeGivenLinks } from "../links/given-links.js";
+import { FirstCouponQuestion } from "./coupon-rule.js";
 import { PersonFields, personSettings, personValues } from "./person.js";
 import { shopLinkFor } from "./shop.js";
 import { partnerPath, termsOf } from "./terms.js";
@@ -148,6 +149,7 @@ function PartnerDialog({ partner, close }) {
             inputmode="url" placeholder="https://store.example/" />`}
         ${form.values.target && html`<${CheckboxField} name="productLinks" label="Allow product links" hint="The partner can link to any page of that site." />`}
         <${TextField} name="coupons" label="Coupons" hint="Sales with one of these codes count for the partner. Create them in your store too, and separate them with commas." />
+        ${form.values.coupons.trim() && html`<${FirstCouponQuestion} />`}
         <${CommissionFields} values=${form.values} editing=${Boolean(partner)} />
         <${PersonFields} values=${form.values} />
         <${Section} title="Which clicks count" open=${Boolean(partner)}>

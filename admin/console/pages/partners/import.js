@@ -13,6 +13,7 @@ import { ColumnMapper, columnParams, FileDrop, RowErrors } from "../../ui/column
 import { CheckboxField, Form, Section, TextField } from "../../ui/form.js";
 import { Badge, Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
+import { FirstCouponQuestion } from "./coupon-rule.js";
 import { HostNotice, partnerPageAddress, saveInvitations } from "./invitation.js";
 import { describePayout } from "./person.js";
 import { rateOf } from "./terms.js";
@@ -79,6 +80,7 @@ function Preview({ result, stale, onImport }) {
         ${changed + rejected === 0 && html`<${Notice}>All of these partners already exist.<//>`}
         ${notices.map((note) => html`<${Notice}>${readAdvice(note).text}<//>`)}
         ${result.skipped_columns && html`<${Notice}>Not imported: ${result.skipped_columns.join(", ")}<//>`}
+        ${partners.some((row) => row.coupons.length > 0) && html`<${FirstCouponQuestion} />`}
         <${PartnerRows} partners=${partners} />
       <//>
     <//>`;

@@ -12,6 +12,7 @@ import { PublicAddressNotice } from "../../ui/public-address.js";
 import { toast } from "../../ui/toast.js";
 import { URLField } from "../links/fields.js";
 import { canOwnLinks, planOwner } from "../links/form-partner.js";
+import { fitStores } from "../links/store-fit.js";
 import { isWebAddress, withClickID } from "../links/targets.js";
 import { Coupons, SharedLink } from "./links.js";
 import { shopLinkFor, shopOf } from "./shop.js";
@@ -44,7 +45,7 @@ function ShopLinkDialog({ name, example, user, close }) {
   const key = { domain: example?.domain, slug: form.values.slug.replace(/^[\s/]+|[\s/*]+$/g, "") };
   const save = async ({ target }) => {
     const address = target.trim().replace(/^(https?:\/\/)?/i, (scheme) => scheme.toLowerCase() || "https://");
-    const link = isWebAddress(target) && shopLinkFor({ ...key, target: withClickID(address), tags: [] });
+    const link = isWebAddress(target) && shopLinkFor({ ...key, target: fitStores(withClickID(address), user.store_kinds), tags: [] });
     if (!link) throw new FieldError("target", `"${target}" is not the address of a shop, such as https://store.example`);
     if (!key.slug) throw new FieldError("slug", `enter a word such as ${name}`);
     const { tags, updatePartners } = await planOwner(link, name);

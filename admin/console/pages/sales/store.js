@@ -12,6 +12,7 @@ import { toast } from "../../ui/toast.js";
 import { Money, Time } from "../../ui/values.js";
 import { describeCredit, openCreditDialog } from "./credit.js";
 import { MissingNodes } from "./missing-nodes.js";
+import { StoreLinksNotice } from "./store-links.js";
 import { StoreHealth, storeKinds, storePath, StoreSetup } from "./store-setup.js";
 import { PartnerName, saleHref, statusOptions } from "./table.js";
 
@@ -104,6 +105,7 @@ function Connection({ store, params, user, reload }) {
     ${store.problem && html`<${Notice} tone="bad">Orders from this store aren't being tracked: ${store.problem}<//>`}
     ${store.waiting > 0 && !store.problem && html`<${Notice}>${plural(store.waiting, "event is", "events are")} waiting to be processed.<//>`}
     ${!user.can.admin && !store.has_secret && html`<${Notice}>Ask an admin to finish connecting this store.<//>`}
+    <${StoreLinksNotice} name=${store.name} user=${user} />
     ${user.can.admin && isNew && html`<${Card} title="Connect ${storeKinds[store.kind].title}">${setup}<//>`}
     ${user.can.admin && !isNew && html`
       <div class="store-setup">

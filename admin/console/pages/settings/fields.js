@@ -90,6 +90,9 @@ export const clusterFields = {
   },
 
   "conversions.window_days": { label: "Attribution window in days", kind: number, initial: 90, min: 1, max: 400, hint: "How long after its click a sale is accepted." },
+  "conversions.coupon_wins": {
+    label: "A coupon wins over another partner's link", kind: flag, hint: "Otherwise, the partner with the link gets such an order. A change applies only to new orders.",
+  },
   "conversions.add_up": {
     label: "Add up a click's sales that have no order number", kind: flag, hint: "Otherwise, each such sale replaces the click's previous one.",
   },

@@ -83,6 +83,7 @@ export function ConversionSettings({ params, user }) {
     <//>
     <${SettingsCard} title="Attribution" description="How sales are credited to clicks.">
       <${Settings} paths=${["conversions.window_days"]} />
+      <${Setting} path="conversions.coupon_wins" />
       <${Setting} path="conversions.add_up" />
       <${Setting} path="conversions.allowed_sources" />
     <//>`;
