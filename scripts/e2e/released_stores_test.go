@@ -133,7 +133,12 @@ func continueStores(r *replay, n *node) {
 	r.t.Helper()
 	sales := len(n.ledgerEntries())
 	now := replayTime.Format(time.RFC3339)
-	r.values["click_late"], r.values["placed_late"], r.values["placed_late_renewal"], r.values["refunded_forgotten"] = r.values["click_unsold"], now, now, now
+	// An order from before a restore would be held. A time in the future stands for that of the order's arrival.
+	later := replayTime.Add(time.Hour).Format(time.RFC3339)
+	r.values["click_late"] = r.values["click_unsold"]
+	r.values["placed_late"] = later
+	r.values["placed_late_renewal"] = later
+	r.values["refunded_forgotten"] = now
 	sendOrder(n, "yen", r.values, mockstore.Store.Refunded) // a repetition
 	sendOrder(n, "forgotten", r.values, mockstore.Store.Refunded)
 	sendOrder(n, "late", r.values, mockstore.Store.Paid)
