@@ -79,8 +79,15 @@ func layerOf(path string) int {
 	return slices.IndexFunc(layers, func(dirs []string) bool { return within(path, dirs...) })
 }
 
-// importProblem returns the reason why package name must not import path, or "" if it may.
-func importProblem(name, path string) string {
+// servesAdminAPI reports whether p is the router of the admin API, one of its areas, or the package that mounts them.
+func (p goPackage) servesAdminAPI() bool {
+	const router = modulePrefix + "admin/route"
+	return p.ImportPath == router || within(p.ImportPath, modulePrefix+"admin") && slices.Contains(p.Deps, router)
+}
+
+// importProblem returns the reason why package name must not import the package imported, or "" if it may.
+func importProblem(name string, imported goPackage) string {
+	path := strings.TrimPrefix(imported.ImportPath, modulePrefix)
 	switch {
 	case layerOf(path) < layerOf(name):
 		return "imports point down"
@@ -88,8 +95,8 @@ func importProblem(name, path string) string {
 		return "the state of sales uses the store only as a module"
 	case within(name, "redirect", "clicklog") && path == "raftstore":
 		return "redirects and clicks work without the store"
-	case strings.HasPrefix(name, "node/") && (path == "admin" || path == "admin/route"):
-		return "only package node may import the server; shared types belong in package api"
+	case strings.HasPrefix(name, "node/") && imported.servesAdminAPI():
+		return "only package node may import the router and its areas; shared types belong in package api"
 	case name == "node" && within(path, "node/command"):
 		return "commands run a node, not the reverse"
 	}
@@ -97,12 +104,13 @@ func importProblem(name, path string) string {
 }
 
 func TestImportsPointDown(t *testing.T) {
-	for name, p := range listPackages(t) {
+	packages := listPackages(t)
+	for name, p := range packages {
 		if layerOf(name) < 0 {
 			t.Errorf("%s is in none of the folders %v", name, layers)
 		}
 		for _, path := range p.moduleImports() {
-			if problem := importProblem(name, path); problem != "" {
+			if problem := importProblem(name, packages[path]); problem != "" {
 				t.Errorf("%s imports %s: %s", name, path, problem)
 			}
 		}
@@ -161,7 +169,6 @@ func TestForbiddenDependencies(t *testing.T) {
 		{"raftstore/peer", "go.etcd.io/bbolt", true, "peers access data through the store"},
 		{"node/command", "github.com/stripe/stripe-go/v85", false, "Stripe's library is large, and only for tests"},
 		{"admin", "turnout/clicklog/ship", false, "the admin API controls sinks through an interface"},
-		{"admin", "github.com/valyala/fasthttp", false, "the admin API is served by net/http"},
 	}
 	packages := listPackages(t)
 	for _, test := range tests {
@@ -179,6 +186,15 @@ func TestForbiddenDependencies(t *testing.T) {
 	}
 }
 
+// TestAdminAPIUsesNetHTTP checks only direct imports, because the importers of sales depend on package redirect.
+func TestAdminAPIUsesNetHTTP(t *testing.T) {
+	for name, p := range listPackages(t) {
+		if within(name, "admin") && slices.Contains(p.Imports, "github.com/valyala/fasthttp") {
+			t.Errorf("%s imports fasthttp, but the admin API is served by net/http", name)
+		}
+	}
+}
+
 // TestRootHasOnlyMain checks that main.go is the only Go file in the repository root, so that the
 // program's entry point and top-level packages are easy to find.
 func TestRootHasOnlyMain(t *testing.T) {
@@ -190,7 +206,6 @@ func TestRootHasOnlyMain(t *testing.T) {
 		t.Errorf("Go files in the root = %v, want %v", files, want)
 	}
 }
-
 
 // TestPackageDocs checks that every package has a package comment.
 func TestPackageDocs(t *testing.T) {
