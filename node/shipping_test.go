@@ -16,9 +16,9 @@ import (
 	"turnout/clicklog"
 	"turnout/clicklog/click"
 	"turnout/clicklog/ship"
+	sinkanswer "turnout/clicklog/sink/sinkerr"
 	"turnout/node/datadir"
 	"turnout/raftstore"
-	sinkanswer "turnout/clicklog/sink/sinkerr"
 )
 
 // oneClick is a fake click log with a single record.

@@ -50,5 +50,4 @@ func (n *Network) serveForwarded(w http.ResponseWriter, r *http.Request, admin h
 	admin.ServeHTTP(w, r)
 }
 
-
 func readOnly(r *http.Request) bool { return r.Method == http.MethodGet || r.Method == http.MethodHead }

@@ -235,7 +235,6 @@ func TestForwardExpectsContinue(t *testing.T) {
 	}
 }
 
-
 // Only paths under /v1/ reach the admin handler.
 func TestOnlyAPIPathsAreForwarded(t *testing.T) {
 	admin := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { t.Errorf("admin got %s", r.URL) })
