@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"net/http"
-	"time"
 
 	"turnout/admin/clicks/reporting"
 	"turnout/admin/route"
@@ -82,104 +81,6 @@ func (a *API) tailClicks(w *route.Response, r *route.Request) error {
 		return nil // cancellation is the normal end of a tail
 	}
 	return err
-}
-
-// A clusterLedger holds the click accounting of each node and the totals for the cluster.
-type clusterLedger struct {
-	Nodes        []api.Ledger `json:"nodes"`
-	Total        ledgerTotal  `json:"total"`
-	MissingNodes []string     `json:"missing_nodes"`
-}
-
-type ledgerTotal struct {
-	Served    uint64    `json:"served"`
-	Logged    uint64    `json:"logged"`
-	Unlogged  uint64    `json:"unlogged"`
-	Uncertain [2]uint64 `json:"uncertain"`
-
-	Conversions api.ConversionCounts `json:"conversions"`
-}
-
-func (a *API) getLedger(w *route.Response, r *route.Request) error {
-	wholeCluster, err := r.Bool("cluster")
-	if err != nil {
-		return err
-	}
-	l := a.Node.Ledger()
-	l.Sinks = route.NonNil(l.Sinks)
-	if !wholeCluster {
-		return w.JSON(http.StatusOK, l)
-	}
-	responses, err := a.Router.FanOut(r, route.PeerHeaderTimeout)
-	if err != nil {
-		return err
-	}
-	c := clusterLedger{}
-	c.Nodes, c.MissingNodes = route.DecodeResponses[api.Ledger](responses)
-	c.Nodes = route.SortByNode(append(c.Nodes, l), func(l api.Ledger) string { return l.Node })
-	for _, l := range c.Nodes {
-		c.Total.add(l)
-	}
-	return w.JSON(http.StatusOK, c)
-}
-
-func (t *ledgerTotal) add(l api.Ledger) {
-	t.Served += l.Served
-	t.Logged += l.Logged
-	t.Unlogged += l.Unlogged
-	t.Uncertain[0] += l.Uncertain[0]
-	t.Uncertain[1] += l.Uncertain[1]
-	t.Conversions.Accepted += l.Conversions.Accepted
-	t.Conversions.Logged += l.Conversions.Logged
-	t.Conversions.Waiting += l.Conversions.Waiting
-}
-
-// readClickID decodes and verifies a click ID. Forged IDs are decoded too. That reveals nothing,
-// because the caller is allowed to read all clicks anyway.
-func (a *API) readClickID(w *route.Response, r *route.Request) error {
-	id, why, ok := a.ClickIDs.Read(r.Param)
-	if !ok {
-		return api.NewProblem(api.KindBadParameter, "id: %s", why).At("id", api.Clip(r.Param))
-	}
-	if !r.Caller.Binding.Empty() && !a.Router.LinkFilter(r.Caller)(id.LinkNumber) {
-		return api.NewProblem(api.KindNotFound, "its link is not one that the token is bound to").At("id", api.Clip(r.Param))
-	}
-	return w.JSON(http.StatusOK, id)
-}
-
-// A clickKeyResponse describes a key that signs click IDs, without the key material.
-type clickKeyResponse struct {
-	ID        uint8     `json:"id"`
-	CreatedAt time.Time `json:"created_at"`
-	Signs     bool      `json:"signs"`
-
-	// VerifiesUntil is when IDs signed with this key stop being accepted. It is nil for the current
-	// signing key.
-	VerifiesUntil *time.Time `json:"verifies_until"`
-}
-
-func (a *API) listClickKeys(w *route.Response, _ *route.Request) error {
-	items := []clickKeyResponse{}
-	for _, k := range a.Store.ClickKeys() {
-		it := clickKeyResponse{ID: k.ID, CreatedAt: k.CreatedAt.UTC(), Signs: k.VerifiesUntil.IsZero()}
-		if !it.Signs {
-			until := k.VerifiesUntil.UTC()
-			it.VerifiesUntil = &until
-		}
-		items = append(items, it)
-	}
-	return w.JSON(http.StatusOK, map[string]any{"keys": items})
-}
-
-func (a *API) rotateClickKey(w *route.Response, r *route.Request) error {
-	ctx, cancel := r.WriteContext()
-	defer cancel()
-	id, index, err := a.Store.RotateClickKey(ctx)
-	if err != nil {
-		return route.MarkOutcomeUnknown(err)
-	}
-	w.RaiseIndex(index)
-	return w.JSON(http.StatusCreated, map[string]any{"id": id})
 }
 
 // clicksFor returns the click log, restricted to the records that p may see.

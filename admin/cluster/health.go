@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"net/http"
-	"net/http/pprof"
 	"time"
 
 	"turnout/admin/route"
@@ -37,27 +36,4 @@ func (a *API) readyz(w *route.Response, r *route.Request) error {
 		return api.NewProblem(api.KindNotReady, "%s", err)
 	}
 	return w.JSON(http.StatusOK, healthStatus{"ready"})
-}
-
-func (a *API) profileIndex(w *route.Response, r *route.Request) error {
-	pprof.Index(w, r.Request)
-	return nil
-}
-
-// profile serves one pprof profile. It omits cmdline, because the command line may contain
-// credentials.
-func (a *API) profile(w *route.Response, r *route.Request) error {
-	switch r.Param {
-	case "profile":
-		pprof.Profile(w, r.Request)
-	case "trace":
-		pprof.Trace(w, r.Request)
-	case "symbol":
-		pprof.Symbol(w, r.Request)
-	case "allocs", "block", "goroutine", "heap", "mutex", "threadcreate":
-		pprof.Handler(r.Param).ServeHTTP(w, r.Request)
-	default:
-		return api.NewProblem(api.KindNotFound, "there is no profile %q", api.Clip(r.Param)).At("profile", r.Param)
-	}
-	return nil
 }
