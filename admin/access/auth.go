@@ -165,7 +165,7 @@ func (a *API) recordAuthFailure(r *http.Request, reason string) {
 	}
 }
 
-// verifyToken returns the principal for a plaintext token. If the token is invalid, reason is
+// verifyToken returns the caller for a plaintext token. If the token is invalid, reason is
 // "unknown" or "expired".
 //
 // The public console accepts only sessions, and the links and invitations that start them. It treats all other
@@ -195,8 +195,8 @@ func (a *API) isAdminToken(r *http.Request, token string) bool {
 	return !route.OnPublicConsole(r) && a.AdminTokens.Contains(token)
 }
 
-// verifySession returns the principal for the secret of a session, or of a sign-in link if isLink is true. It
-// returns the zero principal if the secret is invalid.
+// verifySession returns the caller for the secret of a session, or of a sign-in link if isLink is true. It
+// returns the zero Caller if the secret is invalid.
 func (a *API) verifySession(ctx context.Context, secret string, isLink bool) route.Caller {
 	v, ok := a.Sessions.Open(ctx, secret)
 	if !ok || v.IsLink != isLink {
@@ -214,7 +214,7 @@ func (a *API) verifySession(ctx context.Context, secret string, isLink bool) rou
 	return by
 }
 
-// useToken records the use of a valid stored token, and returns its principal.
+// useToken records the use of a valid stored token, and returns its caller.
 func (a *API) useToken(t raftstore.Token) (by route.Caller) {
 	a.TokenUse.Set(t.ID, a.Router.Now())
 	by.ID = t.ID

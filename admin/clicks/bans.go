@@ -174,7 +174,7 @@ func (a *API) liftBan(w *route.Response, r *route.Request) error {
 	return w.NoContent(index)
 }
 
-// Bans is the subset of [bans.Bans] that the server uses.
+// Bans is the subset of [bans.Bans] that this package uses.
 type Bans interface {
 	Bans(q bans.Query) (bans.Page, error)
 	PutBan(ctx context.Context, b bans.Ban) (now bans.Ban, created bool, index uint64, err error)

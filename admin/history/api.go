@@ -1,4 +1,4 @@
-// Package history is the area of the admin API for the history of changes, and undoes them.
+// Package history is the area of the admin API for listing and undoing changes.
 package history
 
 import (

@@ -39,7 +39,7 @@ type Node interface {
 	TryPartner(ctx context.Context, p partners.Partner) salesapi.PartnerTestResult
 }
 
-// Partners is the subset of [partners.Partners] that the server uses.
+// Partners is the subset of [partners.Partners] that this package uses.
 type Partners interface {
 	Partners() map[string]partners.Entry
 	Claim(name string) link.Claim

@@ -16,7 +16,7 @@ import (
 	"turnout/raftstore/state/history"
 )
 
-// RootID is the principal ID of a node's admin tokens. It cannot collide with the ID of a stored
+// RootID is the caller ID of a node's admin tokens. It cannot collide with the ID of a stored
 // token.
 const RootID = "root"
 
@@ -49,7 +49,7 @@ func (p Caller) String() string {
 	return strings.Join(append([]string{id}, ToStrings(p.Scopes)...), " ")
 }
 
-// ParseCaller parses the result of [principal.String]. Scopes that this version does not know
+// ParseCaller parses the result of [Caller.String]. Scopes that this version does not know
 // are accepted, but grant nothing.
 func ParseCaller(text string) (p Caller, ok bool) {
 	fields := strings.Split(text, " ")

@@ -20,8 +20,7 @@ import (
 const AllNodes = "all"
 
 // MaxFanoutResponse is the maximum size in bytes of one node's response to a request that is sent
-// to all nodes. It leaves room for link stats, which can contain maxSteps visitor sketches of 4 KiB
-// each.
+// to all nodes. It leaves room for link stats, which can contain 1,000 visitor sketches of 4 KiB each.
 const MaxFanoutResponse = 8 << 20
 
 // A NodeResponse is one node's response in a fan-out.

@@ -21,8 +21,7 @@ import (
 // Headers used for forwarding.
 const (
 	ForwardedHeader = "Turnout-Forwarded" // ID of the forwarding node, in requests
-	// CallerHeader identifies the caller of a forwarded request, in the format of
-	// principal.String.
+	// CallerHeader identifies the caller of a forwarded request, in the format of [Caller.String].
 	CallerHeader = "Turnout-Principal"
 	// OwnerHeader has the session.Owner of that caller.
 	OwnerHeader = "Turnout-Session-Owner"

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// metrics holds the server's Prometheus metrics. They are labeled by route pattern, not by path,
+// metrics holds the router's Prometheus metrics. They are labeled by route pattern, not by path,
 // because every link has its own path.
 type metrics struct {
 	requests     *prometheus.CounterVec

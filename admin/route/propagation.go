@@ -63,7 +63,7 @@ func (e *propagationStats) summary() api.Propagation {
 }
 
 // awaitEverywhere waits until all other nodes have applied index, and returns the nodes that failed
-// to do so within propagationTimeout. The requests are made as the principal by, which must be
+// to do so within propagationTimeout. The requests are made as the caller by, which must be
 // allowed to read links.
 func (rt *Router) awaitEverywhere(ctx context.Context, by Caller, index uint64) (missing []string) {
 	ctx, cancel := context.WithTimeout(ctx, propagationTimeout)

@@ -25,6 +25,7 @@ type Response struct {
 // Unwrap gives [http.ResponseController] access to the underlying writer.
 func (w *Response) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
+// WriteHeader sends the header, and records the first status in w.Status.
 func (w *Response) WriteHeader(status int) {
 	if w.Status == 0 {
 		w.Status = status

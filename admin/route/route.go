@@ -95,9 +95,9 @@ func (n Need) IsOpen() bool { return n.open }
 type Reach uint8
 
 const (
-	AdminPort Reach = iota
-	PublicConsole
-	PartnerPage
+	AdminPort     Reach = iota // only the admin port, and requests that other nodes forward
+	PublicConsole              // also the console on the visitors' ports
+	PartnerPage                // also the partner page on the visitors' ports
 )
 
 // A Place says which node serves a route.

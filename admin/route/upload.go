@@ -29,6 +29,7 @@ type bodyError struct{ err error }
 func (e *bodyError) Error() string { return fmt.Sprintf("the body was truncated: %v", e.err) }
 func (e *bodyError) Unwrap() error { return e.err }
 
+// IsBodyError reports whether err wraps a failure to read the request body.
 func IsBodyError(err error) bool {
 	var b *bodyError
 	return errors.As(err, &b)

@@ -203,7 +203,7 @@ func (a *API) finishImport(w *route.Response, r *route.Request, m *salesapi.Mapp
 	return err
 }
 
-// Mappings is the subset of [mappings.Mappings] that the server uses.
+// Mappings is the subset of [mappings.Mappings] that this package uses.
 type Mappings interface {
 	Mapping(name string) (mappings.Mapping, error)
 	ListMappings() []mappings.Mapping
