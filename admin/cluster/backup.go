@@ -118,7 +118,7 @@ func (a *API) restore(w *route.Response, r *route.Request) error {
 		return err
 	}
 	defer release()
-	res, err := a.restoreBody(r, bufio.NewReader(&route.UploadBody{Body: r.Body, Rc: http.NewResponseController(w)}))
+	res, err := a.restoreBody(r, bufio.NewReader(r.StreamBody(w)))
 	switch {
 	case route.IsBodyError(err):
 		return api.NewProblem(api.KindIncompleteBody, "%s; nothing was changed", err)

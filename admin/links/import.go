@@ -36,7 +36,7 @@ func (a *API) importLinks(w *route.Response, r *route.Request) error {
 	if err != nil {
 		return err
 	}
-	res, err := in.Run(&route.UploadBody{Body: r.Body, Rc: http.NewResponseController(w)}, r.ContentLength)
+	res, err := in.Run(r.StreamBody(w), r.ContentLength)
 	attrs := []any{"by", r.Caller.ID, "format", o.Format, "replace", o.Replace, "dry_run", o.DryRun,
 		"created", res.Created, "updated", res.Updated, "unchanged", res.Unchanged, "deleted", res.Deleted,
 		"rejected", res.Rejected, "warned", res.Warned, "skipped", res.Skipped}

@@ -16,11 +16,16 @@ import (
 // import or restore blocks all others.
 const uploadIdleTimeout = 20 * time.Second
 
-// An UploadBody reads a request body of any length. It applies uploadIdleTimeout to each read
-// instead of limiting the whole transfer.
-type UploadBody struct {
-	Body io.Reader
-	Rc   *http.ResponseController
+// StreamBody returns a reader for a request body of any length. It limits the time of each read
+// instead of that of the whole transfer. [IsBodyError] recognizes its errors.
+func (r *Request) StreamBody(w *Response) io.Reader {
+	return &uploadBody{body: r.Body, rc: http.NewResponseController(w)}
+}
+
+// An uploadBody applies uploadIdleTimeout to each read of a request body.
+type uploadBody struct {
+	body io.Reader
+	rc   *http.ResponseController
 }
 
 // A bodyError is a failure to read the request body, caused by the client or the network.
@@ -35,13 +40,13 @@ func IsBodyError(err error) bool {
 	return errors.As(err, &b)
 }
 
-func (u *UploadBody) Read(b []byte) (int, error) {
-	_ = u.Rc.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // if this fails, so does the read
-	n, err := u.Body.Read(b)
+func (u *uploadBody) Read(b []byte) (int, error) {
+	_ = u.rc.SetReadDeadline(time.Now().Add(uploadIdleTimeout)) // if this fails, so does the read
+	n, err := u.body.Read(b)
 	switch {
 	case errors.Is(err, io.EOF):
 		// Clear the deadline. Further reads by net/http only detect a disconnected client.
-		_ = u.Rc.SetReadDeadline(time.Time{}) // fails only if the client has disconnected
+		_ = u.rc.SetReadDeadline(time.Time{}) // fails only if the client has disconnected
 	case err != nil:
 		err = &bodyError{err}
 	}
@@ -51,7 +56,7 @@ func (u *UploadBody) Read(b []byte) (int, error) {
 // TableSource returns the request body as the source of a table.
 func (rt *Router) TableSource(w *Response, r *Request) sheet.Source {
 	return sheet.Source{
-		Body:  &UploadBody{Body: r.Body, Rc: http.NewResponseController(w)},
+		Body:  r.StreamBody(w),
 		Spool: func() (textfile.Spool, error) { return rt.Spools.OpenBody(-1) },
 	}
 }
