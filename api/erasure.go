@@ -28,9 +28,9 @@ type EraseResult struct {
 // Add merges the result of a later search into e. The Left field is replaced rather than extended,
 // because the later search covered the same files.
 func (e *EraseResult) Add(more EraseResult) {
-	e.Clicks = e.Clicks + more.Clicks
-	e.Conversions = e.Conversions + more.Conversions
-	e.DeadLetters = e.DeadLetters + more.DeadLetters
+	e.Clicks += more.Clicks
+	e.Conversions += more.Conversions
+	e.DeadLetters += more.DeadLetters
 	e.Postbacks, e.Copied = e.Postbacks+more.Postbacks, e.Copied+more.Copied
 	e.ClickIDs, e.Left = append(e.ClickIDs, more.ClickIDs...), more.Left
 }

@@ -142,7 +142,7 @@ func (q *applyQueue) applyMerged(b *queuedBatch) (rest *queuedBatch) {
 		awaited = awaited || b.results != nil
 		merged = append(merged, *b)
 		logs = append(logs, b.logs...)
-		bytes = bytes + dataBytes(b.logs)
+		bytes += dataBytes(b.logs)
 	}
 	var results []any
 	if len(logs) > 0 {

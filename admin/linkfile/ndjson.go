@@ -39,7 +39,7 @@ func newNDJSONDecoder(o Options, t *entry.Text) entry.Decoder {
 		front, _, _ := bytes.Cut(head, []byte("["))
 		r.multiline = true
 		r.inPage = true
-		r.Line = r.Line + bytes.Count(front, []byte("\n"))
+		r.Line += bytes.Count(front, []byte("\n"))
 		_, _ = t.Discard(len(front)) // can't fail after Peek
 	}
 	return r

@@ -161,7 +161,7 @@ func (s *scanPlan) rowKeyOf(key int64) rowKey {
 	if values, steps := int64(len(s.values)), int64(len(s.steps)); key >= values {
 		step = key / values % steps
 		label = key / values / steps
-		key = key % values
+		key %= values
 	}
 	value, name := s.values[key], s.labels[label]
 	k := rowKey{label: JoinLabel(value, name), step: s.steps[step]}

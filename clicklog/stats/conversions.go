@@ -14,9 +14,9 @@ type Conversions struct {
 
 // Subtract subtracts o from c.
 func (c *Conversions) Subtract(o Conversions) {
-	c.Leads = c.Leads - o.Leads
-	c.Sales = c.Sales - o.Sales
-	c.Rejected = c.Rejected - o.Rejected
+	c.Leads -= o.Leads
+	c.Sales -= o.Sales
+	c.Rejected -= o.Rejected
 	for currency, amount := range o.Revenue {
 		c.Revenue[currency] = c.Revenue[currency].Sub(amount)
 	}

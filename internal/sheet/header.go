@@ -173,7 +173,7 @@ func (t *Table) useHeader(h Header) error {
 // useNoHeader makes the row h the first row of a table that has no header row.
 func (t *Table) useNoHeader(h Header) error {
 	h.Unnamed = true
-	h.skip = h.skip - 1
+	h.skip--
 	h.hash = 0
 	if err := t.useHeader(h); err != nil {
 		return err

@@ -57,7 +57,7 @@ const (
 // read reads the cell whose start tag s has just read. Unless the tag specifies a column, the cell
 // follows the previous one.
 func (c *rawCell) read(s *xmlScanner) error {
-	c.column = c.column + 1
+	c.column++
 	c.style = 0
 	c.kind = storedNumber
 	for name, value, rest := nextAttribute(s.attrs); name != nil; name, value, rest = nextAttribute(rest) {

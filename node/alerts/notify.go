@@ -133,7 +133,7 @@ func (m *Monitor) notify(ctx context.Context) {
 	if refusal, ok := errors.AsType[*webhook.StatusError](err); ok {
 		delay = max(delay, min(refusal.RetryAfter, time.Hour))
 	}
-	m.failures = m.failures + 1
+	m.failures++
 	m.retryAt = time.Now().Add(delay)
 	m.failedURL = encryptedURL
 }

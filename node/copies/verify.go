@@ -123,7 +123,7 @@ func (in *inspection) due(rested bool) (step, repair bool) {
 	}
 	step = wanted > in.finished || rested && time.Now().After(in.nextPass)
 	if step && (in.begun == in.finished || in.begun < wanted) {
-		in.begun = in.begun + 1
+		in.begun++
 		in.component = 0
 		in.position = 0
 		in.failure = nil

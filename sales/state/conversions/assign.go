@@ -99,7 +99,7 @@ func (t *OrderTx) Assign(old *Entry, partner, by string, at time.Time) error {
 
 	// The version keeps its source, on which the handling of later reports depends.
 	v := *e.Current()
-	v.Seq = v.Seq + 1
+	v.Seq++
 	v.Time = at
 	v.Author = by
 	v.Estimated = false

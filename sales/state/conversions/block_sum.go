@@ -69,7 +69,7 @@ func (g *Group) HideClick(v *Viewer, dimensions []string) {
 	}
 	g.link = 0
 	g.tags = nil
-	g.flags = g.flags | flagNoClick
+	g.flags |= flagNoClick
 	for i, name := range dimensions {
 		if name != PartnerDimension {
 			g.Values[i] = nil

@@ -110,9 +110,9 @@ func (s *Conversions) missingCarryovers(ctx context.Context) (missing []Carryove
 
 // subtract subtracts the counts and revenue of o from c.
 func (c *Carryover) subtract(o *Carryover) {
-	c.Leads = c.Leads - o.Leads
-	c.Sales = c.Sales - o.Sales
-	c.Rejected = c.Rejected - o.Rejected
+	c.Leads -= o.Leads
+	c.Sales -= o.Sales
+	c.Rejected -= o.Rejected
 	for currency, amount := range o.Revenue {
 		c.Revenue[currency] = c.Revenue[currency].Sub(amount)
 	}

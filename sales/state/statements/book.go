@@ -116,7 +116,7 @@ func differences(lines []Line, total Amounts) []Amounts {
 			i, list = 0, slices.Insert(list, 0, Amounts{Currency: l.Currency, CommissionCurrency: l.CommissionCurrency})
 		}
 		a := &list[i]
-		a.Sales = a.Sales - l.Sales
+		a.Sales -= l.Sales
 		a.Revenue = a.Revenue.Sub(l.Revenue)
 		a.Commission = a.Commission.Sub(l.Commission)
 	}
