@@ -128,13 +128,14 @@ func (w *Response) Stream(contentType string) *Stream {
 }
 
 // A Stream writes a response body incrementally. The header is not sent before the first Write or
-// open, so until then the handler can still return an error.
+// Open, so until then the handler can still return an error.
 type Stream struct {
 	w     *Response
 	Flush bool         // flush after every write
 	Check func() error // if not nil, called before every write; an error ends the stream
 }
 
+// Write sends b, and before it the header if that has not been sent.
 func (t *Stream) Write(b []byte) (int, error) {
 	if t.Check != nil {
 		if err := t.Check(); err != nil {

@@ -116,6 +116,7 @@ func (s *SpoolDir) CheckSpace(need uint64) error {
 	return err
 }
 
+// Read implements [io.Reader].
 func (s *Spool) Read(b []byte) (int, error) {
 	n, err := s.f.Read(b)
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -127,6 +128,7 @@ func (s *Spool) Read(b []byte) (int, error) {
 // ReadAt implements [io.ReaderAt].
 func (s *Spool) ReadAt(b []byte, at int64) (int, error) { return s.f.ReadAt(b, at) }
 
+// Write appends b to the file. It fails if the spool would exceed its limit, or if too little disk space is left.
 func (s *Spool) Write(b []byte) (int, error) {
 	if s.limit > 0 && s.size+int64(len(b)) > s.limit {
 		return 0, &http.MaxBytesError{Limit: s.limit}
@@ -160,4 +162,5 @@ func (s *Spool) Rewind() (size int64, err error) {
 	return s.size, err
 }
 
+// Close closes the file.
 func (s *Spool) Close() error { return s.f.Close() }
