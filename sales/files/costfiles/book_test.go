@@ -164,6 +164,7 @@ func TestImportReplacesCostsOfSameDaysAndSource(t *testing.T) {
 		"more columns and other amounts":   {files: []testFile{campaigns, both.with("1 a x 11")}, total: "16", refusal: "may be for the same clicks"},
 		"another mapping after an upgrade": {files: []testFile{legacy, placements}, total: "16", refusal: "source=by-utm_campaign"},
 		"the suggested source":             {files: []testFile{legacy, placements.named("by-utm_campaign")}, total: "16", note: "replaces"},
+		"renamed campaigns":                {files: []testFile{campaigns, campaigns.with("1 y 10", "1 z 5", "2 y 1")}, total: "16", refusal: "may be for the same clicks"},
 		"a rejected row":                   {files: []testFile{campaigns, campaigns.with("1 a 11", "1 b ?")}, total: "16", refusal: "nothing was changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -223,6 +224,10 @@ func TestAccountsWithTheSameFilter(t *testing.T) {
 		"names after a run without them": {after: []testFile{one, two, one.named("one"), two.named("two")}, want: "140"},
 		"costs that were counted twice":  {before: []testFile{one, two, one.named("one"), two.named("two")}, after: []testFile{one.named("one"), two.named("two")}, want: "140"},
 		"one campaign name in common":    {after: []testFile{one.with("1 a 60", "1 b 40", "1 brand 2"), two.with("1 c 30", "1 d 10", "1 brand 1")}, want: "141"},
+		"a renamed campaign":             {after: []testFile{one.with("1 a 50", "2 a 50"), one.with("1 z 50", "2 z 50", "3 z 50")}, want: "150"},
+		"and a corrected last day":       {after: []testFile{one.with("1 a 50", "2 a 50", "3 a 20"), one.with("1 z 50", "2 z 50", "3 z 50")}, want: "150"},
+		"and another account":            {after: []testFile{one, two, one.with("1 y 60", "1 z 40")}, want: "140"},
+		"named accounts with one total":  {after: []testFile{one, one.with("1 z 100").named("two")}, want: "200"},
 		"one account in more detail":     {after: []testFile{one, two, detailed}, want: "141"},
 		"the same total by ad":           {after: []testFile{one, byAd.with("1 x 100")}, want: "100"},
 		"the same after an upgrade":      {before: []testFile{one}, after: []testFile{byAd.with("1 x 100")}, want: "100"},

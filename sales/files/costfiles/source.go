@@ -60,6 +60,7 @@ type earlierImport struct {
 	costs.Source
 	list     []*costs.Cost
 	days     map[time.Time]bool
+	sameKey  bool // the file has a row for the day and clicks of one of the costs
 	relation relation
 }
 
@@ -80,8 +81,15 @@ const (
 // name of the replaced import or a new one.
 func (b *booking) findReplaced(stored []costs.Cost, source *costs.Source) (replaced []*costs.Cost, err error) {
 	imports := b.groupBySource(stored, source)
+	matches := 0 // imports that have a cost for the same day and clicks as the file
 	for _, e := range imports {
-		e.relation = b.compare(e, source)
+		e.sameKey = slices.ContainsFunc(e.list, func(c *costs.Cost) bool { return b.byClicks[c.Clicks()] != nil })
+		if e.sameKey {
+			matches++
+		}
+	}
+	for _, e := range imports {
+		e.relation = b.compare(e, source, matches)
 	}
 	if err := b.resolveRivals(imports); err != nil {
 		return nil, err
@@ -158,8 +166,9 @@ func legacySource(c *costs.Cost) costs.Source {
 	return costs.Source{Name: name}
 }
 
-// compare decides how the file relates to an earlier import for the same days.
-func (b *booking) compare(e *earlierImport, source *costs.Source) relation {
+// compare decides how the file relates to an earlier import for the same days. matches is the number
+// of earlier imports for which sameKey is set.
+func (b *booking) compare(e *earlierImport, source *costs.Source, matches int) relation {
 	switch {
 	case e.Name == source.Name:
 		return sameName
@@ -169,16 +178,19 @@ func (b *booking) compare(e *earlierImport, source *costs.Source) relation {
 		return b.compareEarnings(e, source)
 	}
 	sameLayout, sameFilter := e.Layout == source.Layout, e.Filter == source.Filter
-	sameKey := slices.ContainsFunc(e.list, func(c *costs.Cost) bool { return b.byClicks[c.Clicks()] != nil })
+	sameKey := e.sameKey
 	samePlatform := sameFilter && slices.ContainsFunc(b.opts.Filters, func(c costs.Condition) bool { return c.Name == sourceField })
 	overlap, sameFields := b.overlaps(e, samePlatform)
 	overlap = overlap || sameKey
-	sameTotals := b.sameDailyTotals(e)
+	differing := b.daysWithOtherTotals(e)
+	sameTotals := differing == 0
+	// Renaming a campaign changes no total, whereas a platform still corrects the latest days.
+	renamed := sameFilter && sameFields && 2*differing < len(e.days) && !e.Named && !source.Named && (sameKey || matches == 0)
 	newMapping := sameLayout && e.Mapping != source.Mapping
 	sameReport := sameLayout && overlap || sameFilter && overlap || newMapping && (sameFilter || e.Filter == "" || source.Filter == "")
 	newMapping = newMapping && sameFilter
 	switch {
-	case sameTotals && (sameReport || samePlatform && !sameFields):
+	case sameTotals && (sameReport || samePlatform && !sameFields), renamed && samePlatform:
 		return recognized
 	case sameKey && e.Layout == 0:
 		return corrected // as in the release that stored these costs
@@ -196,7 +208,7 @@ func (b *booking) compare(e *earlierImport, source *costs.Source) relation {
 		return corrected
 	case samePlatform && e.Layout != 0 && !sameFields && overlap:
 		return recognized
-	case sameFilter && !sameLayout && !sameFields && (overlap || sameTotals):
+	case sameFilter && !sameLayout && !sameFields && (overlap || sameTotals), renamed && sameLayout:
 		return ambiguous
 	case overlap || sameLayout && sameFilter || samePlatform:
 		return similar
@@ -213,10 +225,11 @@ func (b *booking) compareEarnings(e *earlierImport, source *costs.Source) relati
 	}
 	sameID := slices.ContainsFunc(b.sums, func(s *costSum) bool { return ids[valueOf(&s.Cost, trackingField)] })
 	sameLayout, hasNoIDs := e.Layout == source.Layout, source.Mapping == hashSet(nil)
+	sameTotals := b.daysWithOtherTotals(e) == 0
 	switch {
-	case (sameID || sameLayout && e.Mapping != source.Mapping) && b.sameDailyTotals(e), sameID && sameLayout && !source.Named:
+	case (sameID || sameLayout && e.Mapping != source.Mapping) && sameTotals, sameID && sameLayout && !source.Named:
 		return recognized
-	case !source.Named && (sameID || sameLayout && (hasNoIDs || b.sameDailyTotals(e))):
+	case !source.Named && (sameID || sameLayout && (hasNoIDs || sameTotals)):
 		return ambiguous
 	case sameID || sameLayout:
 		return similar
@@ -315,8 +328,8 @@ func commonFields(list []*costs.Cost) (names []string) {
 // valueOf returns the value of a condition of c in lower case, or "" if c doesn't have it.
 func valueOf(c *costs.Cost, name string) string { return ascii.ToLower(c.Value(name)) }
 
-// sameDailyTotals reports whether the file has the same total as e on each of e's days.
-func (b *booking) sameDailyTotals(e *earlierImport) bool {
+// daysWithOtherTotals returns the number of e's days on which the file has another total than e.
+func (b *booking) daysWithOtherTotals(e *earlierImport) int {
 	type key struct {
 		date     time.Time
 		currency string
@@ -331,12 +344,13 @@ func (b *booking) sameDailyTotals(e *earlierImport) bool {
 			difference[k] = difference[k].Sub(s.total)
 		}
 	}
-	for _, d := range difference {
+	days := map[time.Time]bool{}
+	for k, d := range difference {
 		if !d.IsZero() {
-			return false
+			days[k.date] = true
 		}
 	}
-	return true
+	return len(days)
 }
 
 // totals holds the sum of some costs by currency.
