@@ -65,6 +65,7 @@ type saleRow struct {
 	line     int32
 	repeats  int32 // number of later rows that are identical to this one
 	status   conversions.Status
+	order    int8 // index of the order number in ids; not positive unless another ID is preferred
 	negative bool
 	invalid  bool // the row has been rejected, and only serves to hold back the rest of its order
 }
@@ -192,6 +193,7 @@ func compact(s *Sale) (r *saleRow, err error) {
 		}
 		r.ids = append(r.ids, strings.Clone(id[:min(len(id), conversions.MaxTxID)]))
 	}
+	r.order = int8(slices.Index(r.ids, s.Order))
 	for _, id := range s.SpareIDs {
 		r.spare = append(r.spare, SpareID{id.Column, strings.Clone(id.Value)})
 	}

@@ -76,7 +76,7 @@ var rowSeed = maphash.MakeSeed()
 
 // parse parses a row such as "A,7 #sku sale 2.50 EUR": the IDs, the item, the status, the payout and
 // the currency, all of which are optional. A row that starts with "?" has no click ID, and "!" makes
-// a row invalid. The current click is added to each ID, so that IDs are unique.
+// a row invalid. The ID "O" is known to be the order number. The current click is added to each ID, so that IDs are unique.
 func (b *bookingTest) parse(text string) Sale {
 	s := Sale{ClickID: b.click(), Hash: maphash.String(rowSeed, strings.TrimSpace(text))}
 	for word := range strings.FieldsSeq(text) {
@@ -101,6 +101,9 @@ func (b *bookingTest) parse(text string) Sale {
 		default:
 			for id := range strings.SplitSeq(word, ",") {
 				s.IDs = append(s.IDs, id+b.click())
+				if id == "O" {
+					s.Order = id + b.click()
+				}
 			}
 		}
 	}
@@ -290,6 +293,23 @@ func TestItemsAndCorrectionsAddUp(t *testing.T) {
 		"a correction in dollars":   {steps: steps("> A 5", "A -2 USD"), want: "A sale 5 EUR", error: "the conversion is in EUR"},
 		"an invalid item":           {steps: steps("> A 5", "A #1 2; A #2 !"), want: "A sale 5 EUR", error: "line 3 of the same order"},
 		"sales without an order ID": {steps: steps("@1 2; @2 2"), error: "column=txid=NAME"},
+	})
+}
+
+func TestItemsWithIDsOfTheirOwnAreOneOrder(t *testing.T) {
+	const items = "x,O #1 4; y,O #2 2"
+	openBookingTest(t, true).run(map[string]scenario{
+		"two items":                {steps: steps(items), want: "O sale 6 USD"},
+		"one item":                 {steps: steps("x,O #1 4"), want: "x sale 4 USD"},
+		"renewals":                 {steps: steps("x,O #1 4; y,O #1 4"), want: "x sale 4 USD; y sale 4 USD"},
+		"a correction":             {steps: steps(items+"; z,O #2 -1", "z,O #2 -1"), want: "O sale 5 USD"},
+		"a later correction":       {steps: steps(items, "z,O #2 -1"), want: "O sale 5 USD"},
+		"two equal corrections":    {steps: steps(items, "z,O #1 -1", "w,O #1 -1"), want: "O sale 4 USD"},
+		"a rejected item":          {steps: steps("x,O #1 sale 4; y,O #2 rejected 2", "y,O #2 rejected 2"), want: "O sale 4 USD"},
+		"a refund of the order":    {steps: steps("x,O #1 4 EUR; y,O #2 2", "> O rejected -1"), want: "O sale 5 EUR"},
+		"a postback for each item": {steps: steps("> x 4", "> y 2", items), want: "x sale 4 EUR; y sale 2 EUR"},
+		"one item is booked":       {steps: steps("x,O #1 4", "y,O #2 2; z,O #3 1"), want: "x sale 4 USD; y sale 2 USD; z sale 1 USD"},
+		"after an undo":            {steps: steps(items, "undo 0", items), want: "O sale 6 USD"},
 	})
 }
 

@@ -43,12 +43,26 @@ func (m *matcher) moveCorrections(known []conversions.State) {
 		if i := slices.IndexFunc(r.ids[1:], func(id string) bool { return len(parts[id]) > 0 }) + 1; i > 0 {
 			// The row's own ID then distinguishes it from other corrections of the same item.
 			r.ids[0], r.ids[i] = r.ids[i], r.ids[0]
+			r.order = 0
 			best := slices.MaxFunc(parts[r.id()], func(a, b orderPart) int { return a.fit(r) - b.fit(r) })
 			m.add(best.txID, r)
 			moved[o] = true
 		}
 	}
 	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool { return moved[o] })
+}
+
+// correctionID returns the ID under which the negative row r is stored as a correction of o. It is the same
+// whether or not [matcher.moveCorrections] has moved the row.
+func (o *order) correctionID(r *saleRow) string {
+	// Earlier releases stored the order number instead of the row's own ID.
+	isStored := func(c conversions.Correction) bool { return c.ID == r.itemKey() }
+	if r.order <= 0 || o.known != nil && slices.ContainsFunc(o.known.Corrections, isStored) {
+		return r.itemKey()
+	}
+	moved := saleRow{item: r.item, ids: slices.Clone(r.ids)}
+	moved.ids[r.order] = r.id()
+	return moved.itemKey()
 }
 
 // maxParts limits the conversions of one order among which that of a correction is searched.

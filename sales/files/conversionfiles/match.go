@@ -45,6 +45,7 @@ func (b *booking) match(rows []*saleRow, known []conversions.State) []*order {
 	if len(withoutID) > 0 {
 		m.addWithoutID(withoutID, known, b.rules.AddUp)
 	}
+	m.joinItems()
 	m.moveCorrections(known)
 	m.checkSpareIDs()
 	if claimed := m.claimUnnumbered(b.rules.AddUp); claimed != nil && !claimed.agreesWith(claimed.known) {
@@ -130,6 +131,35 @@ func (m *matcher) addGroup(group []*saleRow) {
 			m.fail(advice.Fieldf("txid", "the order %q is booked as several conversions, and the row has the ID of none of them", id), r)
 		}
 	}
+}
+
+// joinItems makes one conversion of the items of a new order, in reports that give each row a
+// transaction ID of its own. Rows for the same item, such as renewals, stay apart.
+func (m *matcher) joinItems() {
+	if len(m.orders) < 2 {
+		return
+	}
+	parts := map[string][]*order{} // by order number
+	for _, o := range m.orders {
+		if r := o.rows[0]; r.order > 0 && !r.negative {
+			parts[r.ids[r.order]] = append(parts[r.ids[r.order]], o)
+		}
+	}
+	for number, list := range parts {
+		isSettled := func(o *order) bool { return o.err != nil || o.exists() }
+		isOtherItem := func(o *order) bool { return o.rows[0].item != list[0].rows[0].item }
+		if m.byAlias[number] != nil || m.orderByTxID[number] != nil || slices.ContainsFunc(list, isSettled) || !slices.ContainsFunc(list, isOtherItem) {
+			continue
+		}
+		whole := list[0]
+		whole.txID, whole.known = number, m.byTxID[number]
+		m.orderByTxID[number] = whole
+		for _, o := range list[1:] {
+			whole.rows = append(whole.rows, o.rows...)
+			o.rows = nil
+		}
+	}
+	m.orders = slices.DeleteFunc(m.orders, func(o *order) bool { return o.rows == nil })
 }
 
 // checkSpareIDs rejects the new orders that a postback has booked under a value in a skipped column.

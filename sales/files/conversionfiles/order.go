@@ -72,7 +72,7 @@ func (o *order) summarize() (s summary, err error) {
 			withCurrency, s.currency = r, r.currency
 		}
 		if r.negative {
-			s.corrections = append(s.corrections, conversions.Correction{Amount: r.payout, ID: r.itemKey()})
+			s.corrections = append(s.corrections, conversions.Correction{Amount: r.payout, ID: o.correctionID(r)})
 			s.reversed = s.reversed || r.status == conversions.Rejected
 			continue
 		}

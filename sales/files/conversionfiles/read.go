@@ -48,7 +48,7 @@ type File struct {
 	statuses *Statuses
 
 	clicks, ids []*moneytable.Column
-	item        *moneytable.Column   // nil if the file has no such column
+	item, order *moneytable.Column   // nil if the file has no such column
 	spare       []*moneytable.Column // unused columns that could hold transaction IDs
 	// codedIDs is set if the IDs contain digits and no spaces, which sets them apart from labels.
 	codedIDs bool
@@ -131,6 +131,9 @@ func (f *File) parseRow(r *moneytable.Row) Sale {
 			s.Err = cmp.Or(s.Err, advice.InField(postback.TxID, err))
 		case id != "" && id != s.ClickID && !slices.Contains(s.IDs, id):
 			s.IDs = append(s.IDs, strings.Clone(id))
+			if c == f.order && len(s.IDs) > 1 {
+				s.Order = id
+			}
 		}
 	}
 	if f.item != nil && !r.Cells[f.item.Index].IsEmpty() {

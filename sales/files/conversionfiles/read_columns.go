@@ -48,6 +48,9 @@ func (f *File) checkIDs() {
 		t.DoubtSkipped(likeliest(f.spare, hasIDName), "transaction IDs", postback.TxID, true)
 	}
 	f.ids = t.All(postback.TxID)
+	if i := slices.IndexFunc(f.ids, func(c *moneytable.Column) bool { return spec.UnrelatedStems.In(c.Title) }); i > 0 && !f.ids[0].Explicit {
+		f.order = f.ids[i]
+	}
 }
 
 // likeliest returns the first column that has the earliest of the signs, or else the first column.

@@ -16,6 +16,8 @@ type Sale struct {
 	// IDs lists the row's order and transaction IDs without duplicates. The first is the one under
 	// which a new conversion is booked.
 	IDs []string
+	// Order is the element of IDs that is the order number, if the first one is another ID.
+	Order string
 	// SpareIDs lists the values of skipped columns that could be transaction IDs.
 	SpareIDs []SpareID
 	// Item identifies an item of an order, for example by its SKU.
