@@ -131,7 +131,7 @@ func (st *Statuses) looksLikeStatuses(c *moneytable.Column) bool {
 	case c.HasAmounts():
 		return false // the table checks it as an amount
 	case rejectionStems.In(c.Title):
-		return true
+		return !c.HasNumbers() || !st.table.NamesAmount(c)
 	case descriptiveStems.In(c.Title) || c.HasDates() || len(c.Values) > maxStatuses:
 		return false
 	case statusStems.In(c.Title):

@@ -113,6 +113,10 @@ func TestReadSales(t *testing.T) {
 		{"thousands aren't decimals", "Order;Revenue;Commission\nK7;2.700;300,5\n", inferred, "K7 300.5"},
 		{"revenue and a margin", "Order,Revenue,Booking margin\nK7,70.00,5.60\n", inferred, `refused: line 1: the columns "Revenue" and "Booking margin" could both be the payout…`},
 		{"revenue and a rate", "Order,Revenue,Commission rate\nK7,70.00,8%\n", inferred, `refused: line 1: the column "Revenue" may not be the payout…`},
+		{"a price", "Order,Price\nK7,70.00\n", inferred, `refused: line 1: the column "Price" may not be the payout, because a price is what the buyer paid…`},
+		{"a price that is the payout", "Order,Price\nK7,7.00\n", columns("payout", "Price"), "K7 7.00"},
+		{"an amount and a product", "Order,SKU,Amount\nK7,cup,70.00\n", inferred, `refused: line 1: the column "Amount" may not be the payout, because there is also a column "SKU"…`},
+		{"only an amount", "Order,Amount\nK7,7.00\n", inferred, "K7 7.00"},
 		{"a bonus", "Order,Commission,Order bonus\nK7,5.00,1.00\n", inferred, `refused: line 1: the columns "Commission" and "Order bonus" could both be…`},
 		{"a bonus of zero", "Order,Commission,Bonus,Commission rate\nK7,5.00,0.00,8.5\n", inferred, "K7 5.00"},
 

@@ -30,6 +30,9 @@ var englishPayouts = `payout, commission, commission amount, commission value, p
 	total commission, earnings, action earnings, total earnings, earned, ad fees, advertising fees, affiliate net commission,
 	referral fee, affiliate fee, ` + aliases(postback.Payout)
 
+const itemNames = `item, sku, item sku, product sku, item id, line item id, product id, asin, ean, item name, product name, product,
+	artikelnummer, artikel, produkt, produit, article, producto, artículo, produto, prodotto, articolo, товар, артикул, 商品, 商品名, 상품`
+
 var spec = moneytable.Spec{
 	Fields: []moneytable.Field{
 		// A column of transaction IDs is recognized by its values if it holds click IDs.
@@ -49,8 +52,7 @@ var spec = moneytable.Spec{
 			comisión, importe de la comisión, comissão, valor da comissão, commissione, provvigione, commissie, vergoeding, provisjon, kommission,
 			palkkio, komissio, prowizja, provize, jutalék, comision, komisyon, προμήθεια, комиссия, вознаграждение, комісія, komisi, hoa hồng,
 			報酬, 報酬額, 成果報酬, 成果報酬額, 佣金, 수수료, 커미션`, platformPayouts)},
-		{Name: itemField, Names: sheet.NewWords(`item, sku, item sku, product sku, item id, line item id, product id, asin, ean, item name, product name, product,
-			artikelnummer, artikel, produkt, produit, article, producto, artículo, produto, prodotto, articolo, товар, артикул, 商品, 商品名, 상품`)},
+		{Name: itemField, Names: sheet.NewWords(itemNames)},
 	},
 	FieldList: "click_id, txid, status, payout, currency or item",
 	Required:  [][]string{{postback.ClickID, postback.TxID}, {postback.Payout, postback.Status}},
@@ -62,6 +64,7 @@ var spec = moneytable.Spec{
 	PlatformAmounts: sheet.NewWords(platformPayouts),
 	PassedOnAmounts: sheet.NewWords("payout, payout amount"),
 	HasRates:        true,
+	Goods:           sheet.NewWords(itemNames, "price, qty, quantity, items shipped, items ordered"),
 	AmountStems: moneytable.NewStems(`commission, comm, payout, earning, earned, reward, bounty, share, cut,
 		provision, vergütung, rémunération, comisión, comissão, provvigion, commissie, prowizj, provize, palkkio, komisyon, комисси, вознагражд,
 		報酬, 佣金, 수수료`),

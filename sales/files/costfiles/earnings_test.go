@@ -73,6 +73,8 @@ Books,Sample,B0TEST0003,Amazon.com,idle-20,2026-12-16 11:00:00,0.00,1,0,0.00,0.0
 		"IDs that are names": {"Date,Sub ID,Commission\n2026-12-03,go/deal,1\n2026-12-03,toys,2\n", nil, []string{"3 7 1 USD", "3 toys 2 USD"}},
 		"one returned item":  {"Date,Tag,Earnings,Items Returned\n2026-12-03,toys,4,0\n2026-12-04,toys,2,1\n", nil, []string{"3 toys 4 USD", "4 toys 2 USD"}},
 		"returned items":     {"Date,Tag,Earnings,Returned items\n2026-12-03,toys,4,3\n", nil, []string{"3 toys 4 USD"}},
+		"returned revenue":   {"Date,Tag,Earnings,Items Returned Revenue\n2026-12-03,toys,4,0.0\n", nil, []string{"3 toys 4 USD"}},
+		"Amazon's orders":    {"Name,Date,Qty,Price($),Tag\nTent,2026-12-02,1,120.00,toys\n", nil, []string{`refused: line 1: the column "Price($)" may not be the earnings…`}},
 		"a returned sale":    {"Date,Tag,Earnings,Returned\n2026-12-03,toys,4,yes\n", nil, []string{"2: the row would count as revenue…"}},
 		"links and tags": {
 			"Date,Link,Tag,Earnings,Currency\n2026-12-03,https://go.example.com/deal,toys,1,EUR\n2026-12-03,,toys,2,EUR\n2026-12-03,,toys,4,GBP\n2026-12-04,gone,,8,EUR\nTotal,,,15,\n",

@@ -144,7 +144,7 @@ func (t *Table) checkOtherAmounts() {
 	const format = "the columns %s and %s could %s be the %s"
 	others := strings.Join(names[:last], ", ")
 	m := advice.Newf(format, others, names[last], quantifier, t.spec.Amount).WithSummary(format, others, names[last], quantifier, t.spec.AmountNoun).
-		InText("; choose one with %s", strings.Join(parameters, " or ")).Offer(choices...)
+		InText("; choose one with %s", strings.Join(parameters, " or ")).Offer(choices...).Offer(advice.Column(t.spec.Amount, ""))
 	if slices.ContainsFunc(list, func(c *Column) bool { return t.kindOf(c) == partName }) {
 		const sum = "; if they add up, first add a column with their sum"
 		m.InText(sum).InSummary(sum)
@@ -154,21 +154,37 @@ func (t *Table) checkOtherAmounts() {
 	t.amount = list[0]
 }
 
-// isOrderValue reports whether c has a vague name, and a column of rates suggests that it holds the
-// value of the orders, as "Revenue" does next to "Commission rate". If so, it records a doubt.
+// isOrderValue reports whether c has a vague name, and may hold what the buyers paid. That is so for a
+// price, and for "Revenue" next to a rate, a quantity or a product. If so, it records a doubt.
 func (t *Table) isOrderValue(c *Column) bool {
-	undecided := t.Undecided()
-	i := slices.IndexFunc(undecided, func(rate *Column) bool {
-		return rate.nonZero && (isRate(rate) && t.isRelated(rate) || rate.percentages > 0 && !t.spec.UnrelatedStems.In(rate.Title))
-	})
-	if i < 0 || !t.spec.HasRates || t.kindOf(c) != vagueName {
+	if !t.spec.HasRates || t.kindOf(c) != vagueName {
 		return false
 	}
-	const format = "the column %s may not be the %s, because there is also a column %s"
-	t.Doubt(advice.Newf(format, c.Quoted(), t.spec.Amount, undecided[i].Quoted()).WithSummary(format, c.Quoted(), t.spec.AmountNoun, undecided[i].Quoted()).
-		InText("; add a column with what you earn, and set column=%s=NAME; to book the amounts as they are, set column=%[1]s=%s", t.spec.Amount, Argument(c.Name)).
+	undecided := t.Undecided()
+	i := slices.IndexFunc(t.Columns, func(other *Column) bool {
+		if !slices.Contains(undecided, other) && other.fields == nil {
+			return false
+		}
+		return t.spec.Goods.Has(sheet.Fold(other.Title)) ||
+			other.nonZero && (isRate(other) && t.isRelated(other) || other.percentages > 0 && !t.spec.UnrelatedStems.In(other.Title))
+	})
+	if i < 0 {
+		return false
+	}
+	reason := "there is also a column " + t.Columns[i].Quoted()
+	if t.spec.Goods.Has(sheet.Fold(c.Title)) {
+		reason = "a price is what the buyer paid"
+	}
+	const format = "the column %s may not be the %s, because %s"
+	t.Doubt(advice.Newf(format, c.Quoted(), t.spec.Amount, reason).WithSummary(format, c.Quoted(), t.spec.AmountNoun, reason).
+		InText("; use a report that has what you earn, or name that column with column=%s=NAME; to book the amounts as they are, set column=%[1]s=%s", t.spec.Amount, Argument(c.Name)).
 		Offer(advice.Column(t.spec.Amount, ""), advice.Column(t.spec.Amount, c.Name)))
 	return true
+}
+
+// NamesAmount reports whether the name of c mentions the amount, as "Returned revenue" does.
+func (t *Table) NamesAmount(c *Column) bool {
+	return t.spec.AmountStems.In(c.Title) || t.spec.VagueAmounts.Mentioned(c.Title)
 }
 
 // HasUnusedAmounts reports whether an undecided column could hold amounts.

@@ -54,6 +54,8 @@ type Spec struct {
 	PassedOnAmounts sheet.Words
 	// HasRates is set if the amount is often a percentage of another amount, as a commission is.
 	HasRates bool
+	// Goods holds the names of columns that describe what was sold: its price, quantity or product.
+	Goods sheet.Words
 	// AmountStems occur in the names of columns that could be the amount, PartStems in the names of
 	// those that could add to it, and UnrelatedStems in the names of other numeric columns.
 	AmountStems, PartStems, UnrelatedStems Stems
