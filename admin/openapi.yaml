@@ -743,8 +743,8 @@ paths:
         created and the status is 422; a dry run lists all such rows. A row is invalid if other links
         already have its name as a tag. Existing links are never changed, and existing partners only get their
         row's email address, payout details and note, and a display name if they have none. So an import can be
-        repeated. If no column has the names, the 400 `bad-file`
-        lists the columns in `header`.
+        repeated. Unusable optional values are left out, with a notice. If no column has the names, or the values of
+        a column don't fit its name, the 400 `bad-file` lists the columns in `header`.
       parameters:
         - {name: dry_run, in: query, description: Show what would happen without creating anything, schema: {type: boolean, default: false}}
         - {name: column, in: query, description: 'A field and the name of its column, as name=Handle: name, coupon, commission, target, slug, email, hold_days, note, paypal, wise, payout_method, payout_details or account_holder. Repeatable', schema: {type: array, items: {type: string}}}

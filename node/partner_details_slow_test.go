@@ -108,10 +108,10 @@ func TestImportUpdatesPartnerDetails(t *testing.T) {
 		}
 	}
 	path := filepath.Join(t.TempDir(), "invalid.csv")
-	if err := os.WriteFile(path, []byte("Name,Coupon,PayPal,Wise\n王芳,LINA10,w@x.example,\nA,A,paypal.me/a,\nB,B,b@x.example,b@x.example\n"), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte("Name,Coupon,PayPal,Wise\n王芳,LINA10,w@x.example,\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	turnout.Run(t, append([]string{"import", "partners", path}, a.Flags()...)...).Want(t, exitFailure, "already exists as", "not one email address", "several ways to pay")
+	turnout.Run(t, append([]string{"import", "partners", path}, a.Flags()...)...).Want(t, exitFailure, "already exists as")
 	got := personOf(a, "lina10")
 	want := partners.Person{
 		DisplayName: "李娜", Email: "li@x.example", Note: "VIP", Payout: &partners.Payout{Method: "wise", Email: "new@x.example"},

@@ -25,6 +25,9 @@ A row has a name, and a coupon or a destination URL or both. It can also have a 
 hold days, an email address, a PayPal or Wise address or other payout details, and a note.
 "Mia Berg" becomes the partner mia-berg, with the link /mia-berg, which has that tag and passes on the click ID.
 
+A column that may mean something else, such as a fee under Rate or a profile under URL, needs --column or --skip-column.
+An unusable optional value is left out with a note.
+
 If a row is invalid, nothing is created. That includes a name that other links already have as a tag, because the partner
 would earn on them. You can import a file again: existing partners get their rows' email addresses, payout details and notes,
 and their terms and links are never changed.`,

@@ -41,6 +41,20 @@ func TestPartnerDetails(t *testing.T) {
 	p.visit("statements", "<b>Li</b> (li)", "<b>Li</b> (lina10)")
 }
 
+func TestImportAsksAboutFeesAndProfiles(t *testing.T) {
+	n := startNode(t)
+	p := openPage(t)
+	p.signIn(n)
+	p.visit("partner-import", "Import partners")
+	p.fill("Or paste rows from a spreadsheet", "Name\tRate\tURL\tCode\tAnteil\nMia\t$400\thttps://www.instagram.com/mia.example\tMIA10\t12%\n")
+	p.waitText("may be a fee", "social profile")
+	p.click("Skip “URL”")
+	p.click("Use “Anteil” as Commission")
+	p.waitText("Not imported: Rate, URL", "12%")
+	p.click("Import 1 partner")
+	p.waitText("1 partner imported.")
+}
+
 func TestDisplayNamesFollowAnImportWhosePageWasLeft(t *testing.T) {
 	n := startNode(t)
 	p := openPage(t)

@@ -46,8 +46,10 @@ const maxFile = 8 << 20
 // A table is a table of partners whose columns are known.
 type table struct {
 	*sheet.Table
-	columns  map[string]int // index of each field's column
-	lastName int            // index of a column that continues the name, or -1
+	columns  map[string]int       // index of each field's column
+	lastName int                  // index of a column that continues the name, or -1
+	values   map[int][]sheet.Cell // the first values of each column
+	leftOut  []string             // describes the unusable values in the current row
 }
 
 // openTable opens a file and finds its columns. Pasted rows often lack a header row. Their columns are
@@ -65,7 +67,7 @@ func openTable(src sheet.Source, o *Options) (*table, error) {
 	if len(file) > maxFile {
 		return nil, api.NewProblem(api.KindTooLarge, "the file is larger than 8 MiB; remove other sheets and pictures from it")
 	}
-	t := &table{lastName: -1}
+	t := &table{lastName: -1, values: map[int][]sheet.Cell{}}
 	t.Table, err = sheet.Open(sheet.Source{Body: bytes.NewReader(file), Spool: src.Spool}, func(names []string) (int, bool) {
 		columns := findColumns(names, o, nil)
 		_, hasName := columns["name"]

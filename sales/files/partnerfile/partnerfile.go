@@ -31,6 +31,7 @@ import (
 type Store interface {
 	BeginChange(ctx context.Context) (change uint64, err error)
 	SettingsWithRevision() (link.Settings, uint64)
+	DomainWithRevision(host string) (link.DomainSettings, uint64, bool)
 	Get(k link.Key) (*link.Link, error)
 	Scan(ctx context.Context, q raftstore.ListQuery, fn func(*link.Outline) error) error
 	Put(ctx context.Context, l *link.Link, p raftstore.Precondition) (raftstore.PutResult, error)
@@ -110,6 +111,8 @@ func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o 
 		if len(p.Partners)+p.Rejected == partners.MaxPartners {
 			return nil, &textfile.FormatError{Line: line, Problem: fmt.Sprintf("the file has more than %d partners, which is the maximum", partners.MaxPartners)}
 		}
+		t.remember(row)
+		t.leftOut = nil
 		v, err := t.parseRow(row, &o, currency)
 		v.Line = line
 		// An invalid row is identified too, so that its conflicts with later rows are reported at once.
@@ -119,13 +122,21 @@ func Read(ctx context.Context, store Store, known Partners, src sheet.Source, o 
 		if err != nil {
 			p.Rejected++
 			p.Errors = append(p.Errors, api.LineError{Line: line, Error: err.Error(), Advice: advice.Of(err)})
+		} else if len(t.leftOut) > 0 {
+			p.Notices = append(p.Notices, api.Notice{Line: line, Notice: fmt.Sprintf("left out for %s: %s", api.Clip(v.Label), strings.Join(t.leftOut, "; ")), Times: 1})
 		}
 	}
 	if len(p.Partners)+p.Rejected == 0 {
 		return nil, &textfile.FormatError{Line: t.Line, Problem: "there are no rows below the column names", Header: t.Names}
 	}
+	if err := p.checkColumns(t); err != nil {
+		return nil, err
+	}
 	if err := p.checkTaggedLinks(ctx); err != nil {
 		return nil, err
+	}
+	if named := len(p.updates) - p.Updated; named > 0 {
+		p.Notices = append(p.Notices, api.Notice{Line: 1, Notice: "existing partners without a display name get the name in their row", Times: named})
 	}
 	if len(skipped) > 0 {
 		p.Notices = append(p.Notices, api.Notice{Line: skipped[0], Notice: "total rows and copies of earlier rows were skipped", Times: len(skipped)})
@@ -319,6 +330,8 @@ func (p *Plan) newLink(v *salesapi.ImportedPartner) (*link.Link, error) {
 	l.Target = storelink.Fit(l.Target, p.options.StoreKinds...)
 	v.Slug, v.Target = l.Slug, l.Target
 	switch old, err := p.store.Get(l.Key()); {
+	case errors.Is(err, raftstore.ErrNotFound) && p.leadsToItself(v):
+		return nil, advice.Fieldf("target", "the link /%s would lead to itself; want the page that visitors should reach", api.Clip(l.Slug))
 	case errors.Is(err, raftstore.ErrNotFound):
 		return l, nil
 	case err != nil:

@@ -34,6 +34,10 @@ func (fixedStore) Partners() map[string]partners.Entry {
 	return map[string]partners.Entry{"old": {Name: "old", Value: partners.Partner{Tags: []string{"taken"}, Coupons: []string{"OLD10"}}}}
 }
 
+func (fixedStore) DomainWithRevision(host string) (link.DomainSettings, uint64, bool) {
+	return link.DomainSettings{}, 0, host == "go.example"
+}
+
 func (fixedStore) Get(k link.Key) (*link.Link, error) {
 	if k.Slug == "shop" {
 		return &link.Link{Target: "https://other.example/"}, nil

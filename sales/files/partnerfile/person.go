@@ -3,8 +3,8 @@ package partnerfile
 import (
 	"cmp"
 	"crypto/sha256"
-	"errors"
 	"fmt"
+	"net/mail"
 	"reflect"
 	"slices"
 	"strings"
@@ -16,16 +16,22 @@ import (
 	"turnout/sales/state/partners"
 )
 
-// parsePerson sets the email address, the note and the payout details of v.
-func (t *table) parsePerson(row *sheet.Row, v *salesapi.ImportedPartner) (err error) {
+// parsePerson sets the email address, the note and the payout details of v, as far as they are usable.
+func (t *table) parsePerson(row *sheet.Row, v *salesapi.ImportedPartner) {
 	text := func(field string) string {
 		cell := t.cell(row, field)
 		if cell.Err != nil {
-			err = advice.InField(field, cell.Err)
+			t.leaveOut("%v", advice.InField(field, cell.Err))
+			return ""
 		}
 		return strings.TrimSpace(cell.Text)
 	}
-	v.Email, v.Note = text("email"), text("note")
+	if email := bareAddress(text("email")); t.isUsable(partners.Person{Email: email}) {
+		v.Email = email
+	}
+	if note := text("note"); t.isUsable(partners.Person{Note: note}) {
+		v.Note = note
+	}
 	method, details := text("payout_method"), text("payout_details")
 	accounts := []partners.Payout{
 		{Method: partners.PayPal, Email: text("paypal")},
@@ -42,14 +48,38 @@ func (t *table) parsePerson(row *sheet.Row, v *salesapi.ImportedPartner) (err er
 	default:
 		accounts = slices.DeleteFunc(accounts, func(p partners.Payout) bool { return p.Email+p.Details == "" })
 	}
-	if len(accounts) > 1 {
-		return errors.New("the row has several ways to pay; keep one, or add a column for the payout method")
+	holder := text("account_holder")
+	var usable []partners.Payout
+	for _, account := range accounts {
+		account.Email, account.Holder = bareAddress(account.Email), holder
+		if t.isUsable(partners.Person{Payout: &account}) {
+			usable = append(usable, account)
+		}
 	}
-	if len(accounts) == 1 {
-		v.Payout = &accounts[0]
-		v.Payout.Holder = text("account_holder")
+	if len(usable) > 1 {
+		t.leaveOut("the payout details, because the row has several ways to pay; keep one, or add a column for the payout method")
+	} else if len(usable) == 1 {
+		v.Payout = &usable[0]
 	}
-	return err
+}
+
+// isUsable reports whether a partner can have the details in person. If not, it records why they are left out.
+func (t *table) isUsable(person partners.Person) bool {
+	partner := partners.Default()
+	partner.Tags, partner.Person = []string{"any"}, person
+	err := partner.Validate()
+	if err != nil {
+		t.leaveOut("%v", err)
+	}
+	return err == nil
+}
+
+// bareAddress returns the address in a text such as "Mia <mia@example.com>". It returns other texts unchanged.
+func bareAddress(text string) string {
+	if a, err := mail.ParseAddress(text); err == nil && strings.HasSuffix(text, ">") {
+		return a.Address
+	}
+	return text
 }
 
 // nameOf returns the name of the row's partner. If the label has no Latin spelling, the name comes from the slug,
@@ -107,7 +137,10 @@ func (p *Plan) planUpdate(v *salesapi.ImportedPartner, row partners.Person) {
 			p.Notices = append(p.Notices, api.Notice{Line: v.Line, Notice: "this replaces the payout details of " + cmp.Or(next.DisplayName, v.Name), Times: 1})
 		}
 	}
-	if v.Updated = !reflect.DeepEqual(old, *next); v.Updated {
+	if !reflect.DeepEqual(old, *next) {
 		p.updates = append(p.updates, e)
 	}
+	// Earlier releases stored no display name, so filling it in doesn't show that the row has changed.
+	old.DisplayName = next.DisplayName
+	v.Updated = !reflect.DeepEqual(old, *next)
 }

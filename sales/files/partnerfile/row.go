@@ -15,6 +15,7 @@ import (
 	"turnout/internal/advice"
 	"turnout/internal/money"
 	"turnout/internal/sheet"
+	"turnout/raftstore/link"
 	"turnout/sales/files/moneytable"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/commission"
@@ -64,11 +65,26 @@ func (t *table) parseRow(row *sheet.Row, o *Options, currency string) (v salesap
 	if err != nil {
 		return v, advice.InField("target", err)
 	}
+	if target != "" && !strings.ContainsAny(target, ".:/") {
+		t.leaveOut("the destination %q is not a URL", api.Clip(target))
+		target = ""
+	}
 	if target = cmp.Or(target, strings.TrimSpace(o.Target)); target != "" {
 		v.Slug, v.Target = strings.TrimPrefix(v.Slug, "/"), withClickID(target)
 	}
-	err = t.parsePerson(row, &v)
-	return v, err
+	if v.Target != "" && v.Slug != "" {
+		if _, err := link.ParseKey("", "", v.Slug); err != nil || strings.Contains(v.Slug, "://") {
+			t.leaveOut("%q can't be a slug", api.Clip(v.Slug))
+			v.Slug = ""
+		}
+	}
+	t.parsePerson(row, &v)
+	return v, nil
+}
+
+// leaveOut records that an optional value of the current row is unusable.
+func (t *table) leaveOut(format string, args ...any) {
+	t.leftOut = append(t.leftOut, fmt.Sprintf(format, args...))
 }
 
 func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commission.Terms, error) {
@@ -78,6 +94,11 @@ func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commis
 	} else {
 		column = t.Names[t.columns["commission"]]
 	}
+	// A word such as "tbd" states no terms. An unclear number is an error, because no later import can correct it.
+	if column != "" && rate.Err == nil && !strings.ContainsFunc(rate.Text, unicode.IsDigit) {
+		t.leaveOut("the commission %q is neither a percentage nor an amount", api.Clip(rate.Text))
+		return nil, nil
+	}
 	terms, err := parseRate(rate, column, currency)
 	if terms == nil || err != nil {
 		return nil, err
@@ -85,8 +106,10 @@ func (t *table) parseTerms(row *sheet.Row, o *Options, currency string) (*commis
 	terms.HoldDays = o.HoldDays
 	if days := t.cell(row, "hold_days"); days.Text != "" || days.Err != nil {
 		digits, _ := sheet.NormalizeInt(dayUnit.ReplaceAllString(days.Text, ""), t.Separator()) // empty if it is ambiguous
-		if terms.HoldDays, err = strconv.Atoi(digits); err != nil {
-			return nil, fmt.Errorf("the holding period %q is not a number of days", api.Clip(days.Text))
+		if n, err := strconv.Atoi(digits); err == nil && n >= 0 && n <= commission.MaxHoldDays {
+			terms.HoldDays = n
+		} else {
+			t.leaveOut("the holding period %q is not 0 to %d days", api.Clip(days.Text), commission.MaxHoldDays)
 		}
 	}
 	return terms, nil

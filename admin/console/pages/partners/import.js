@@ -7,7 +7,7 @@ import { refreshDisplayNames } from "../../lib/partner-names.js";
 import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { useSettled } from "../../lib/typing.js";
-import { adviceReader } from "../../ui/advice.js";
+import { adviceReader, Questions } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { ColumnMapper, columnParams, FileDrop, RowErrors } from "../../ui/columns.js";
 import { CheckboxField, Form, Section, TextField } from "../../ui/form.js";
@@ -33,21 +33,26 @@ const fields = [
   { name: "account_holder", label: "Account holder" },
   { name: "note", label: "Note" },
 ];
-const readAdvice = adviceReader((name) => fields.find((field) => field.name === name)?.label ?? name);
+const fieldLabel = (name) => fields.find((field) => field.name === name)?.label ?? name;
+const readAdvice = adviceReader(fieldLabel, (choice) => choice.value && {
+  label: choice.field ? `Use “${choice.value}” as ${fieldLabel(choice.field)}` : `Skip “${choice.value}”`,
+  apply: (answers) => [...answers, choice],
+});
 
 const example = [
   ["Name", "Coupon", "Commission", "Destination URL", "Email", "PayPal"],
   ["Mia", "MIA10", "10%", "https://store.example/", "mia@example.com", "mia@example.com"],
 ];
 
-// preview returns the result of a dry run. If the columns or a default value are refused, it returns { problem, header } instead.
+// preview returns the result of a dry run. If the columns or a default value are refused, it returns { problem, doubts, header } instead.
 async function preview(file, query, signal) {
   try {
     return await post("/v1/import/partners", file, { query: { ...query, dry_run: true }, signal });
   } catch (problem) {
     if (problem.status !== 400) throw problem;
     const needsName = problem.body.advice?.code === "missing-column";
-    return { problem: needsName ? "Choose the column that has the partners' names." : readAdvice(problem.body).text, header: problem.body.header };
+    const doubts = [problem.body, ...(problem.body.others ?? [])].map(readAdvice);
+    return { problem: needsName ? "Choose the column that has the partners' names." : doubts[0].text, doubts, header: problem.body.header };
   }
 }
 
@@ -73,7 +78,7 @@ function Preview({ result, stale, onImport }) {
   const submit = changed > 0 ? `Import ${plural(changed, "partner")}` : "Import";
   return html`
     <${Card} title="Preview" description="Each link is set up to track sales.">
-      <${Form} submit=${submit} disabled=${stale || rejected > 0 || changed === 0} onSubmit=${onImport}>
+      <${Form} submit=${submit} disabled=${stale || rejected > 0 || changed + notices.length === 0} onSubmit=${onImport}>
         ${rejected > 0 && html`<${Notice} tone="bad">${plural(rejected, "row")} can't be imported. Nothing is created until all rows are valid.<//>`}
         <${RowErrors} errors=${errors.map((row) => ({ ...row, error: readAdvice(row).text }))} />
         ${unpaid > 0 && html`<${Notice} tone="warning">${plural(unpaid, "partner")} would earn no commission.<//>`}
@@ -90,14 +95,21 @@ function Mapping({ file, onDone }) {
   const [chosen, setChosen] = useState(null); // { header, columns }, once the user has changed a column
   const [typed, setTyped] = useState({ commission: "", target: "", hold_days: "", product_links: true });
   const defaults = useSettled(typed);
-  const skipped = chosen?.header.filter((name) => !Object.values(chosen.columns).includes(name));
-  const query = { ...defaults, query: "append", column: columnParams(chosen?.columns ?? {}), skip_column: skipped };
+  const [answers, setAnswers] = useState([]); // the API's choices that the user has picked
+  const confirmed = Object.fromEntries(answers.filter(({ field }) => field).map(({ field, value }) => [field, value]));
+  const declined = answers.filter(({ field }) => !field).map(({ value }) => value);
+  const skipped = chosen?.header.filter((name) => !Object.values(chosen.columns).includes(name)) ?? [];
+  const named = chosen?.header.length ? chosen.columns : { ...chosen?.columns, ...confirmed };
+  const query = { ...defaults, query: "append", column: columnParams(named), skip_column: [...skipped, ...declined] };
   const result = useLoad((signal) => preview(file, query, signal), [file, JSON.stringify(query)]);
   const header = result.data?.header ?? chosen?.header;
   const found = Object.fromEntries((result.data?.columns ?? []).map((column) => [column.field, column.name]));
-  // While no column has the names, the choice of one shouldn't skip the other columns that the API recognizes.
-  const choose = (columns) => setChosen({ header: result.data.problem && !chosen ? [] : header, columns });
-  const columns = chosen?.header.length ? chosen.columns : { ...found, ...chosen?.columns };
+  // While the file is refused, the choice of one column shouldn't skip the others that the API recognizes.
+  const choose = (columns) => {
+    setChosen({ header: result.data.problem && !chosen?.header.length ? [] : header, columns });
+    setAnswers((old) => old.filter(({ field }) => !field));
+  };
+  const columns = chosen?.header.length ? chosen.columns : { ...found, ...named };
   const field = (name) => ({ value: typed[name], onChange: (value) => setTyped((old) => ({ ...old, [name]: value })) });
   const run = async () => {
     onDone(await post("/v1/import/partners", file, { query }));
@@ -115,7 +127,8 @@ function Mapping({ file, onDone }) {
           </div>
         <//>
         <${CheckboxField} label="Allow product links" hint="Partners can link to any page of their destination's site." ...${field("product_links")} />
-        ${data.problem && html`<${Notice} tone="warning">${data.problem}<//>`}
+        ${data.problem && data.doubts[0].choices.length === 0 && html`<${Notice} tone="warning">${data.problem}<//>`}
+        ${data.problem && html`<${Questions} list=${data.doubts} onChoose=${setAnswers} />`}
       <//>
       ${!data.problem && html`<${Preview} result=${data} stale=${result.loading || typed !== defaults} onImport=${run} />`}`}
     <//>`;
