@@ -217,7 +217,7 @@ func (p *Plan) checkColumns(t *table) error {
 	var doubts []*textfile.FormatError
 	for _, m := range []*advice.Message{p.doubt(t, "commission", p.options.Commission != ""), p.doubt(t, "target", p.options.Target != ""), p.doubt(t, "coupon", false)} {
 		if m != nil {
-			doubts = append(doubts, textfile.NewFormatError(t.Line, m))
+			doubts = append(doubts, textfile.NewFormatError(t.Line, m.WithSample(p.sample()...)))
 		}
 	}
 	if len(doubts) == 0 {
@@ -225,6 +225,24 @@ func (p *Plan) checkColumns(t *table) error {
 	}
 	doubts[0].Others = doubts[1:]
 	return doubts[0].WithHeader(t.Names)
+}
+
+// sample describes the first valid rows, as in "Mia: 10% on each sale, coupon MIA10, /mia → https://shop.example/".
+func (p *Plan) sample() (rows []string) {
+	for _, v := range p.Partners[:min(len(p.Partners), api.SampleSize)] {
+		text := api.Clip(v.Label) + ": no commission"
+		if v.Commission != nil {
+			text = fmt.Sprintf("%s: %s on each sale", api.Clip(v.Label), v.Commission.Rate())
+		}
+		if len(v.Coupons) > 0 {
+			text += ", coupon " + v.Coupons[0]
+		}
+		if v.Target != "" {
+			text += fmt.Sprintf(", /%s → %s", api.Clip(v.Slug), api.Clip(v.Target))
+		}
+		rows = append(rows, text)
+	}
+	return rows
 }
 
 // hasOwnPath reports whether the destination of v has the path of v's link.

@@ -7,9 +7,10 @@ import { refreshDisplayNames } from "../../lib/partner-names.js";
 import { html, useEffect, useState } from "../../lib/preact.js";
 import { href } from "../../lib/router.js";
 import { useSettled } from "../../lib/typing.js";
-import { adviceReader, Questions } from "../../ui/advice.js";
+import { adviceReader } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { ColumnMapper, columnParams, FileDrop, RowErrors } from "../../ui/columns.js";
+import { Doubt } from "../../ui/doubt.js";
 import { CheckboxField, Form, Section, TextField } from "../../ui/form.js";
 import { Badge, Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
@@ -33,11 +34,7 @@ const fields = [
   { name: "account_holder", label: "Account holder" },
   { name: "note", label: "Note" },
 ];
-const fieldLabel = (name) => fields.find((field) => field.name === name)?.label ?? name;
-const readAdvice = adviceReader(fieldLabel, (choice) => choice.value && {
-  label: choice.field ? `Use “${choice.value}” as ${fieldLabel(choice.field)}` : `Skip “${choice.value}”`,
-  apply: (answers) => [...answers, choice],
-});
+const readAdvice = adviceReader((name) => fields.find((field) => field.name === name)?.label ?? name);
 
 const example = [
   ["Name", "Coupon", "Commission", "Destination URL", "Email", "PayPal"],
@@ -51,8 +48,8 @@ async function preview(file, query, signal) {
   } catch (problem) {
     if (problem.status !== 400) throw problem;
     const needsName = problem.body.advice?.code === "missing-column";
-    const doubts = [problem.body, ...(problem.body.others ?? [])].map(readAdvice);
-    return { problem: needsName ? "Choose the column that has the partners' names." : doubts[0].text, doubts, header: problem.body.header };
+    const { doubts, header } = problem.body;
+    return needsName ? { problem: "Choose the column that has the partners' names.", header } : { problem: readAdvice(problem.body).text, doubts, header };
   }
 }
 
@@ -95,7 +92,7 @@ function Mapping({ file, onDone }) {
   const [chosen, setChosen] = useState(null); // { header, columns }, once the user has changed a column
   const [typed, setTyped] = useState({ commission: "", target: "", hold_days: "", product_links: true });
   const defaults = useSettled(typed);
-  const [answers, setAnswers] = useState([]); // the API's choices that the user has picked
+  const [answers, setAnswers] = useState([]); // the parameters with which the user has answered doubts
   const confirmed = Object.fromEntries(answers.filter(({ field }) => field).map(({ field, value }) => [field, value]));
   const declined = answers.filter(({ field }) => !field).map(({ value }) => value);
   const skipped = chosen?.header.filter((name) => !Object.values(chosen.columns).includes(name)) ?? [];
@@ -127,8 +124,8 @@ function Mapping({ file, onDone }) {
           </div>
         <//>
         <${CheckboxField} label="Allow product links" hint="Partners can link to any page of their destination's site." ...${field("product_links")} />
-        ${data.problem && data.doubts[0].choices.length === 0 && html`<${Notice} tone="warning">${data.problem}<//>`}
-        ${data.problem && html`<${Questions} list=${data.doubts} onChoose=${setAnswers} />`}
+        ${data.problem && !data.doubts && html`<${Notice} tone="warning">${data.problem}<//>`}
+        ${data.doubts?.map((doubt) => html`<${Doubt} key=${doubt.question} doubt=${doubt} onAnswer=${(more) => setAnswers((old) => [...old, ...more])} />`)}
       <//>
       ${!data.problem && html`<${Preview} result=${data} stale=${result.loading || typed !== defaults} onImport=${run} />`}`}
     <//>`;
