@@ -4818,6 +4818,7 @@ components:
           $ref: '#/components/schemas/LineErrors'
         notices: {$ref: '#/components/schemas/Notices'}
         columns: {$ref: '#/components/schemas/TableColumns'}
+        sample: {$ref: '#/components/schemas/ImportSample'}
         skipped_columns: {$ref: '#/components/schemas/SkippedColumns'}
         skipped: {type: integer, description: Entries whose keys don't start with key_prefix}
         gives_links: {$ref: '#/components/schemas/GivenLinks'}

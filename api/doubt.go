@@ -21,7 +21,7 @@ type Doubt struct {
 }
 
 // SampleSize is the maximum number of rows in the sample of a doubt or a dry run.
-const SampleSize = 5
+const SampleSize = advice.SampleSize
 
 // SetFormatError adds the details of the problems with an imported file to p, and returns p. Each
 // problem that parameters can resolve is also listed as a doubt.

@@ -31,6 +31,9 @@ type ImportResult struct {
 	Settings    []SettingsChange `json:"settings"`
 	Differences *Differences     `json:"differences,omitempty"` // set only for a dry run
 
+	// Sample shows the first links as they would turn out. It is set only for a dry run.
+	Sample []string `json:"sample,omitempty"`
+
 	// GivesLinks lists the existing links that partners gain.
 	GivesLinks []GivenLinks `json:"gives_links,omitempty"`
 

@@ -55,7 +55,11 @@ func detect(h *entry.Head, o *Options) (Format, error) {
 			}
 		}
 	}
-	if f := firstMatch(h, func(*definition) bool { return true }); f != Auto {
+	switch f := firstMatch(h, func(*definition) bool { return true }); {
+	case f == RedirectsFile && entry.MapKey(h) != nil && matchesName(name, []string{"*.map", "*haproxy*"}):
+		// A star is text in a map.
+		return chooseFormat(o, "in the default status and in the meaning of a star", HAProxyMap, RedirectsFile)
+	case f != Auto:
 		return f, nil
 	}
 	switch key := entry.MapKey(h); {

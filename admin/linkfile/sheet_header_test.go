@@ -204,7 +204,7 @@ func TestColumnsOfLinksAreFound(t *testing.T) {
 		{"pages that go", "old,new,action\n/a,/1,301\n/b,,delete\n", site, `a https://e.com/1 301 | line 3: status: "delete"…`},
 		{"a source and a live address", "Redirect source,Live URL\n/a,/1\n", site, "a https://e.com/1 302"},
 		{"a new short link", "Original URL,New short URL\nhttps://e.com/tents,https://e.com/a\n", site, `line 1: there is no column "slug"…`},
-		{"the page that has the link", "Name,Page URL,Target\na,https://e.com/post,/1\n", site, "a https://e.com/1 302"},
+		{"the page that has the link", "Name,Page URL,Target\na,https://e.com/post,/1\n", site, `line 1: the addresses in the column "Page URL" would not redirect…`},
 		{"codes of a crawler", "slug,target,response code\na,/1,404\nb,/2,301\n", site, "a https://e.com/1 302 | b https://e.com/2 302"},
 		{"anchors", "slug,target,match\na,/1,plain\n[^x]\\.pdf$,/2,regex\n^b$|^c$,/3,regex\n", site, `a https://e.com/1 302 | [^x]\.pdf$ https://e.com/2 302 | line 4: slug: the expression…`},
 		{"a flag beside a comparison", "source,target,regex,match type\n/a/,/1,false,prefix\n", site, "a/* https://e.com/1 302"},

@@ -25,6 +25,9 @@ func (m *Message) Answer(label string, parameters ...Choice) *Message {
 	return m.InText("; to %s, set %s", label, strings.Join(texts, " "))
 }
 
+// SampleSize is the maximum number of rows in a sample.
+const SampleSize = 5
+
 // WithSample sets the first rows of the file as they would turn out if the doubt were ignored.
 func (m *Message) WithSample(rows ...string) *Message {
 	m.Sample = rows

@@ -232,6 +232,7 @@ func (i *importer) post(ctx context.Context, q url.Values, u *client.Upload) (ap
 func (i *importer) report(out io.Writer, err error) error {
 	a, mode := &i.result, modeOf(i.query)
 	i.printNotices()
+	printSample(i.errOut, i.file.Name, a.Sample)
 	i.printLines(a.Errors, a.Rejected, "rejected")
 	i.printLines(a.Warnings, a.Warned, "with warnings")
 	p, isProblem := errors.AsType[*client.Problem](err)

@@ -18,8 +18,9 @@ func TestImportLinks(t *testing.T) {
 		"hats,https://shop.example/summer-hats,summer,Hats,x\nsandals,https://shop.example/sandals,summer,Sandals,x\nbad,ftp://<i>shop</i>,,,\n")
 	p.waitText("doesn't recognize these columns")
 	p.fill("Slug", "Kürzel")
-	p.waitText("New links need a destination.")
-	p.fill("Destination URL", "Zielseite")
+	p.waitText("no column is known to have their targets", "/sandals → (no target in the file)")
+	p.click(`Read "Zielseite" as the target`)
+	p.waitText("/sandals → https://shop.example/sandals")
 	p.fill("Tags", "Campaign")
 	p.waitText("Keep me", "Not imported: <b>Agency</b>")
 	if got := p.value("Note"); got != "Title" {

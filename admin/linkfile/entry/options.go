@@ -121,6 +121,9 @@ type Options struct {
 	// reader blame a single entry. It may be nil.
 	Stored func(link.Key) (*link.Link, error)
 
+	// Serves reports whether the cluster's settings name a host as one of its own. It may be nil.
+	Serves func(host string) bool
+
 	// Detected is set by the Reader if it detected the format. Callers must leave it false.
 	Detected bool
 }

@@ -31,6 +31,27 @@ func ExamplePath(l *link.Link) string {
 	return path
 }
 
+// Describe returns l as a row of a sample, as in "go.example.com/tent → https://shop.example/a".
+func Describe(l *link.Link) string {
+	address := "/" + strings.TrimPrefix(l.Slug, "/")
+	if l.Match == link.Regex {
+		address = " " + l.Slug
+	}
+	if l.Domain != link.AnyDomain {
+		address = l.Domain + address
+	}
+	target := Clip(l.Target)
+	switch {
+	case !l.Enabled:
+		target = "(disabled)"
+	case len(l.Rules)+len(l.Split) > 0 && target == "":
+		target = "(several targets)"
+	case target == "":
+		target = "(no target in the file)"
+	}
+	return Clip(strings.TrimSpace(address)) + " → " + target
+}
+
 // SplitWebURL splits an HTTP or HTTPS target into its host and the rest, and reports whether it is
 // one. A macro ends the host, and the port is kept unless it is 80 or 443.
 func SplitWebURL(target string) (host, rest string, ok bool) {

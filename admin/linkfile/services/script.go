@@ -34,6 +34,9 @@ var (
 	regexLiteral = regexp.MustCompile(`^/(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\[\n])+/`)
 )
 
+// beforeRegex lists the tokens after which a slash starts a regex, and is not a division.
+var beforeRegex = strings.Fields("( , = : [ ! & | ? => return")
+
 // tokenize splits text into tokens, leaving out whitespace and comments.
 func tokenize(text string) ([]scriptToken, error) {
 	var tokens []scriptToken
@@ -44,7 +47,7 @@ func tokenize(text string) ([]scriptToken, error) {
 			return nil, &entry.FormatError{Line: line, Problem: "the file has too many values; import it in parts"}
 		case token == `"` || token == "'" || token == "`" || token == "/" && strings.HasPrefix(text, "/*"):
 			return nil, &entry.FormatError{Line: line, Problem: "a string or comment that starts here is never closed"}
-		case token == "/" && len(tokens) > 0 && strings.Contains("( , = : [ ! & | ? => return", tokens[len(tokens)-1].text):
+		case token == "/" && len(tokens) > 0 && slices.Contains(beforeRegex, tokens[len(tokens)-1].text):
 			if literal := regexLiteral.FindString(text[:min(len(text), maxRegexLiteral)]); literal != "" {
 				token = literal
 			}
@@ -229,7 +232,7 @@ func isString(token string) bool {
 	return token != "" && (token[0] == '"' || token[0] == '\'' || token[0] == '`' && !strings.Contains(token, "${"))
 }
 
-var stringEscape = regexp.MustCompile(`(?:\\u[[:xdigit:]]{4})+|\\x[[:xdigit:]]{2}|\\(?s:.)`)
+var stringEscape = regexp.MustCompile(`(?:\\u[[:xdigit:]]{4})+|\\u\{[[:xdigit:]]{1,6}\}|\\x[[:xdigit:]]{2}|\\(?s:.)`)
 
 // unquote returns the value of a string token. Other tokens are returned unchanged.
 func unquote(token string) string {
@@ -242,6 +245,10 @@ func unquote(token string) string {
 		}
 		if len(escape) == 2 || escape[1] != 'u' && escape[1] != 'x' {
 			return escape[1:]
+		}
+		if escape[2] == '{' {
+			code, _ := strconv.ParseInt(strings.Trim(escape[2:], "{}"), 16, 32) // stringEscape has checked the digits
+			return string(rune(code))
 		}
 		var units []uint16
 		for digits := range strings.SplitSeq(escape[2:], `\u`) {

@@ -59,8 +59,10 @@ var (
 	typicalSlug    = regexp.MustCompile(`^[\w./*-]*\pL[\pL\w./*-]*$`)
 	shortenerName  = regexp.MustCompile(`(?i)short|long|bitlink|^link$`)
 	targetName     = regexp.MustCompile(`(?i)target|destination`)
-	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
+	redirectStatus = regexp.MustCompile(`(?i)^(30[12378]\.0|30[12378]([ (_-]+(moved|permanent(ly)?|temporar(y|ily)|found|redirect))*\)?|(permanent|temporary|redirect)[ (_-]+30[12378]\)?|permanent|temporary|410( gone)?)$`)
 )
+
+var pathSegment = regexp.MustCompile(`^\w[\w-]*$`)
 
 var relativePath = regexp.MustCompile(`^\w[\w%-]*[./][\w./%-]*(?:[?#]\S*)?$`)
 

@@ -31,6 +31,8 @@ type tableDecoder struct {
 	fromRoot   bool           // the targets are paths without their leading slash
 	query      link.QueryMode // for rows that don't specify one
 
+	wordsArePaths bool // with fromRoot, a single word is such a path too, and not a remark
+
 	ahead     []row // rows that have been read, but not returned yet
 	aheadErr  error // the error that follows them
 	bytesRead int
@@ -81,10 +83,17 @@ func (r *tableDecoder) readHeader() error {
 	for i := 0; r.Unnamed && i < len(r.Names); i++ {
 		r.Names[i] = sheet.Position(i)
 	}
+	if err == nil && r.o.Scheme != "" && r.target >= 0 {
+		targets := sampleColumns(r.Preview(), r.target+1)[r.target]
+		r.wordsArePaths = strings.HasSuffix(sheet.Fold(r.Names[r.target]), "path") && targets.most(pathSegment.MatchString)
+		r.fromRoot = r.wordsArePaths || targets.hasRelativePaths()
+	}
+	if err == nil && !r.hasMacros { // Turnout's exports need no guessing.
+		err = r.confirmColumns()
+	}
 	if err != nil {
 		return textfile.NewFormatError(r.Line, err).WithHeader(r.Names)
 	}
-	r.fromRoot = r.o.Scheme != "" && r.target >= 0 && sampleColumns(r.Preview(), r.target+1)[r.target].hasRelativePaths()
 	if len(r.Titles) > 0 {
 		r.text.Note(1, "", "rows above the column names were skipped")
 	}

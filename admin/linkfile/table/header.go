@@ -258,7 +258,7 @@ var foreignColumns = []struct {
 	}}},
 	{[]string{"linkstatus"}, column{name: "enabled", set: func(l *link.Link, s string) error {
 		off := strings.EqualFold(s, "disabled")
-		if !off && !strings.EqualFold(s, "enabled") {
+		if !off && !strings.EqualFold(s, "enabled") && s != "publish" { // BetterLinks writes "publish".
 			return fmt.Errorf("%q is neither enabled nor disabled", entry.Clip(s))
 		}
 		l.Enabled = l.Enabled && !off

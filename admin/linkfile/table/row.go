@@ -55,7 +55,7 @@ func (r *tableDecoder) cleanTarget(l *link.Link, stays bool, line int) {
 	switch {
 	case (stays || l.Status == 410) && !strings.Contains(l.Target, ":") && !sheet.IsAddress(l.Target):
 		l.Target = "" // a remark such as "n/a" or "(gone)"
-	case r.fromRoot && isRelativePath(l.Target) && !sheet.IsAddress(l.Slug):
+	case r.fromRoot && (isRelativePath(l.Target) || r.wordsArePaths && pathSegment.MatchString(l.Target)) && !sheet.IsAddress(l.Slug):
 		r.text.Note(line, l.Slug, "targets without a leading slash were read as paths from the root of the site, like their slugs")
 		l.Target = "/" + l.Target
 	}

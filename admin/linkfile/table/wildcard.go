@@ -19,7 +19,11 @@ var (
 	// placeholder matches what other systems and people write in a slug for a part of the path.
 	placeholder = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\(\.[*+]\)|\B\*[A-Za-z][\w-]*$|\.?\*+`)
 	// reference matches what they write in a target for that part.
-	reference = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\$(?:\d\b|\{\d\})|\B\*$`)
+	reference = regexp.MustCompile(bracketedName + `|\B:[A-Za-z]\w*[*+]?|\$(?:\d+|\{\d\})|\B\*$`)
+	// starRating matches a slug without a leading slash whose only star follows a digit, as in go/5*hotel.
+	starRating = regexp.MustCompile(`^[^/*][^*]*\d\*\pL[^*]*$`)
+	// starAfterWord matches a wildcard as in sale* or news-*, but not the star of 5*.
+	starAfterWord = regexp.MustCompile(`[\pL-]\*`)
 	// namedSegment matches a whole segment such as :id.
 	namedSegment = regexp.MustCompile(`/:[A-Za-z]\w*[*+]?(?:/|$)`)
 	// foreignSyntax matches the placeholders that are never meant as text: a segment such as {id}, and a
@@ -97,6 +101,8 @@ func (p slugPattern) convertTarget(target string) (converted, unknown string) {
 	converted = reference.ReplaceAllStringFunc(target, func(ref string) string {
 		switch i := p.indexOf(ref); {
 		case ref == "*" && !strings.HasSuffix(target, "/*") && (p.isPrefix() || !strings.HasSuffix(target, "-*")):
+		case len(ref) > len("$1") && ref[0] == '$' && ref[1] != '{': // a price
+		case i < 0 && isOwnMacro(ref):
 		case i >= 0 && p.isPrefix():
 			return "{+path}"
 		case i >= 0:
@@ -117,6 +123,13 @@ func (p slugPattern) convertTarget(target string) (converted, unknown string) {
 	return converted, unknown
 }
 
+// isOwnMacro reports whether ref is one of Turnout's macros, such as {click_id}. Beside placeholders,
+// {slug} and {path} are more likely to be misspelled references.
+func isOwnMacro(ref string) bool {
+	_, err := link.Compile("https://example.com/?a="+ref, true, nil)
+	return ref[0] == '{' && ref != "{slug}" && ref != "{path}" && err == nil
+}
+
 // convertPattern turns the link of it into a prefix or regex link if its slug has placeholders. It fails if
 // the slug is a pattern that can't be converted.
 func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, line int) error {
@@ -132,9 +145,9 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 		return placeholderError("slug", foreign)
 	}
 	hasSegment := foreign != "" || sheet.IsAddress(l.Slug) && namedSegment.MatchString(l.Slug)
-	isPath := strings.Contains(l.Slug, "/")
+	isPath := strings.Contains(l.Slug, "/") && !starRating.MatchString(l.Slug)
 	if _, path, isURL := entry.SplitWebURL(l.Slug); isURL {
-		isPath = strings.Count(path, "/") > 1 || strings.Contains(path, "-*")
+		isPath = strings.Count(path, "/") > 1 || starAfterWord.MatchString(path)
 	}
 	if err := r.o.LocateLink(l, *explicit, r.text, line); err != nil {
 		return err
@@ -147,6 +160,9 @@ func (r *tableDecoder) convertPattern(it *entry.Item, explicit *entry.Explicit, 
 	}
 	target, unknown := p.convertTarget(l.Target)
 	isUsed := target != l.Target
+	if n, err := strconv.Atoi(placeholderName(unknown)); err == nil && len(p.placeholders) == 0 && n > strings.Count(path, "(") {
+		unknown = "" // The slug has no such group, so this is a price.
+	}
 	// Lists of broken links have addresses such as /blog/[slug], so a name is a placeholder only if the
 	// target uses one, or in /{id} and /:id. A star in a short link such as 5* is text.
 	isPattern := isUsed || len(p.placeholders) > 0 && (isPath && !slices.ContainsFunc(p.placeholders, hasName) || hasSegment)

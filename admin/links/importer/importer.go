@@ -134,9 +134,10 @@ type Importer struct {
 	suspects    []*suspect      // items that may redirect to themselves
 	patterns    []linkfile.Item // items that another link may hide
 	respellings respellings
-	batch       batch // batch being filled
-	batchLimit  int   // size in bytes at which the batch is flushed
-	spare       batch // written batch whose slices can be reused
+	unserved    linkfile.Item // first link on a domain that the cluster may not serve
+	batch       batch         // batch being filled
+	batchLimit  int           // size in bytes at which the batch is flushed
+	spare       batch         // written batch whose slices can be reused
 	// finishBatch waits for the batch that is being written. It is nil if no write is in progress.
 	finishBatch func() error
 	result      api.ImportResult
@@ -152,7 +153,8 @@ type Importer struct {
 	pendingSettings map[string]linkfile.Item
 	regexCapacity   map[string]int // number of regex links that each domain can still accept
 
-	expressions map[string][]*regexp.Regexp // results of storedExpressions, by domain
+	expressions map[string][]*regexp.Regexp  // results of storedExpressions, by domain
+	spellings   map[string]map[string]string // results of storedSpellings, by domain
 }
 
 // New prepares an import, which is canceled when ctx is done. For a merge, New starts a change in
@@ -210,6 +212,7 @@ func (in *Importer) processFile(file io.Reader) error {
 	in.opts.File.Spool = func() (entry.Spool, error) { return in.cfg.OpenSpool(-1) }
 	in.opts.File.Validate = func(l *link.Link) error { return in.cfg.Store.Validate(l, &in.settings) }
 	in.opts.File.Stored = in.findStored
+	in.opts.File.Serves = in.serves
 	r, err := linkfile.Open(in.opts.Format, file, in.opts.File)
 	if err != nil {
 		return err
@@ -222,6 +225,9 @@ func (in *Importer) processFile(file io.Reader) error {
 	// because it may mean that the outcome of the write is unknown.
 	err = cmp.Or(in.awaitBatch(), err)
 	in.collectNotices(r)
+	if it := in.unserved; it.Link != nil {
+		in.addNotice(it, "the cluster doesn't know the domain %s; its links work only if that name leads to the cluster", it.Link.Domain)
+	}
 	if err == nil {
 		err = in.noticeShadowedLinks()
 	}
@@ -325,7 +331,11 @@ func (in *Importer) acceptItem(it linkfile.Item) error {
 	if err := in.countGivenLink(it); err != nil {
 		return err
 	}
+	if in.opts.DryRun && len(in.result.Sample) < api.SampleSize {
+		in.result.Sample = append(in.result.Sample, entry.Describe(it.Link))
+	}
 	in.shadowing.add(it)
+	in.checkServed(it)
 	return in.handleLink(it)
 }
 

@@ -164,11 +164,19 @@ func changesRule(l *link.Link, target string) bool {
 	return false
 }
 
-// inheritsLinks reports whether host is a domain of the cluster whose visitors also get the links
-// of less specific domains. Hosts that the cluster doesn't know are assumed to be other servers.
+// serves reports whether host is a domain of the cluster, or that of its public address. Other hosts
+// are assumed to be other servers.
+func (in *Importer) serves(host string) bool {
+	publicHost, _, _ := entry.SplitWebURL(in.settings.PublicURL)
+	_, _, known := in.cfg.Store.DomainWithRevision(host)
+	return known || publicHost != "" && host == publicHost
+}
+
+// inheritsLinks reports whether the cluster serves host, and its visitors also get the links of less
+// specific domains.
 func (in *Importer) inheritsLinks(host string) bool {
-	own, _, known := in.cfg.Store.DomainWithRevision(host)
-	return known && (own.OwnLinksOnly == nil || !*own.OwnLinksOnly)
+	own, _, _ := in.cfg.Store.DomainWithRevision(host)
+	return in.serves(host) && (own.OwnLinksOnly == nil || !*own.OwnLinksOnly)
 }
 
 // holdSuspect keeps s until the end of the file, or rejects it if no other link could take

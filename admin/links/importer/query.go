@@ -43,6 +43,13 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 				return entry.HidingError(l, "the link "+api.Clip(stored.Slug), len(stored.Rules) > 0)
 			}
 		}
+		slugs, err := in.storedSpellings(domain)
+		if err != nil {
+			return err
+		}
+		if slug, ok := slugs[entry.FoldPath(path)]; ok {
+			return entry.HidingError(l, "the link "+api.Clip(slug), false)
+		}
 		exprs, err := in.storedExpressions(domain)
 		if err != nil {
 			return err
@@ -56,6 +63,27 @@ func (in *Importer) checkOtherVisitors(l *link.Link) error {
 		}
 	}
 	return nil
+}
+
+// storedSpellings returns the slugs with capitals of the domain's stored exact links, by their folded
+// paths. Such links also get the visitors of other spellings. It leaves out those that the import replaces.
+func (in *Importer) storedSpellings(domain string) (map[string]string, error) {
+	slugs, ok := in.spellings[domain]
+	if ok {
+		return slugs, nil
+	}
+	slugs = map[string]string{}
+	_, err := in.findRemainingLink(domain, func(l *link.Link) bool {
+		if l.Match == link.Exact && l.Slug != strings.ToLower(l.Slug) && !l.RulesOnly() {
+			slugs[entry.FoldPath("/"+l.Slug)] = l.Slug
+		}
+		return false
+	})
+	if in.spellings == nil {
+		in.spellings = map[string]map[string]string{}
+	}
+	in.spellings[domain] = slugs
+	return slugs, err
 }
 
 // storedExpressions returns the expressions of the stored regex links of domain that the import keeps.

@@ -125,6 +125,18 @@ func (in *Importer) noticeShadowedLinks() error {
 	return nil
 }
 
+// checkServed remembers the first link on a domain that neither the cluster nor the user has named.
+// A cluster without a public address doesn't know which hosts lead to it.
+func (in *Importer) checkServed(it linkfile.Item) {
+	domain := it.Link.Domain
+	if in.unserved.Link != nil || in.settings.PublicURL == "" || strings.HasPrefix(domain, "*") || domain == in.opts.File.Domain {
+		return
+	}
+	if !in.serves(domain) {
+		in.unserved = it
+	}
+}
+
 // catchAllShadows reports whether a catch-all link in domain would keep visitors from reaching l,
 // which belongs to the domain "*". It returns false if domain has its own link with the same slug,
 // or never uses the links of "*".

@@ -1,6 +1,7 @@
 import { count, plural } from "../../lib/format.js";
 import { html } from "../../lib/preact.js";
 import { RowErrors } from "../../ui/columns.js";
+import { Sample } from "../../ui/doubt.js";
 import { Section } from "../../ui/form.js";
 import { Notice, Stats } from "../../ui/page.js";
 import { domainFields } from "../settings/fields.js";
@@ -38,6 +39,7 @@ export function ImportResult({ result }) {
     <//>`;
   return html`
     <${Stats} items=${figures} />
+    <${Sample} rows=${result.sample} />
     ${differences && result.deleted > 0 && html`<${Notice} tone="warning">${plural(result.deleted, "link")} will be deleted.<//>`}
     <${GivenLinks} result=${result} />
     ${result.settings.map((change) => html`<${Notice} tone="warning">${describeSettings(change)}<//>`)}

@@ -6,6 +6,7 @@ import { href } from "../../lib/router.js";
 import { Question, Questions } from "../../ui/advice.js";
 import { Button } from "../../ui/button.js";
 import { columnParams, FileDrop } from "../../ui/columns.js";
+import { Doubt } from "../../ui/doubt.js";
 import { CheckboxField, Section, SelectField, TextField, useForm } from "../../ui/form.js";
 import { Card, Loaded, Page } from "../../ui/page.js";
 import { undoChange } from "../operations/undo.js";
@@ -74,6 +75,15 @@ function Steps({ file, form, onDone }) {
     const { result, problem } = await upload(file, query);
     onDone({ result: problem && options.replace ? null : result, problem }); // A failed replacement stores no links.
   };
+  const answer = (parameters) => {
+    const next = { chosen: { ...mapping.chosen }, skipped: [...mapping.skipped] };
+    for (const { parameter, field, value } of parameters) {
+      if (parameter === "column") next.chosen[field] = value;
+      else if (parameter === "skip_column") next.skipped.push(value);
+      else form.set({ answers: { ...options.answers, [parameter]: value } });
+    }
+    setMapping(next);
+  };
   const render = ({ result, problem }) => {
     const changed = problem ? 0 : changedCount(result);
     const ready = !preview.loading && !problem && changed + result.settings.length > 0;
@@ -81,6 +91,9 @@ function Steps({ file, form, onDone }) {
     const choose = (change) => form.set(change(options));
     // A problem with advice repeats the first of the errors.
     const messages = result && !problem?.body.advice ? [...result.errors, ...result.notices] : [];
+    // Problems with advice of their own, such as a missing column, are resolved in the cards.
+    const doubt = !problem?.body.advice?.choices && problem?.body.doubts?.[0];
+    if (doubt) return html`<${Card} title="Check the result"><${Doubt} doubt=${doubt} onAnswer=${answer} /><//>`;
     return html`
       <${ColumnsCard} result=${result} problem=${problem} loading=${preview.loading} mapping=${mapping} onChange=${setMapping} />
       ${!problem?.body.header && html`
