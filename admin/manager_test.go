@@ -91,3 +91,50 @@ func TestManagerCannotChangeWherePostbacksGo(t *testing.T) {
 		}
 	}
 }
+
+func TestManagerCannotChangePostbacksByADetour(t *testing.T) {
+	t.Parallel()
+	a := newStoreAPI(t)
+	var manager api.Token
+	a.post("/v1/tokens", `{"scopes":["manage"]}`).want(t, 201, "").json(t, &manager)
+	latest := func() api.Change {
+		var page api.ChangePage
+		a.do(call{method: "GET", path: "/v1/changes?what=partner", token: manager.Token}).json(t, &page)
+		return page.Changes[0]
+	}
+	undo := func(c api.Change, query string) call {
+		return call{method: "POST", path: "/v1/changes/" + c.ID + "/undo" + query, token: manager.Token}
+	}
+	a.put("/v1/partners/acme", `{"url":"https://old.example/"}`).want(t, 201, "")
+	created := latest()
+	a.put("/v1/partners/acme", `{"url":"https://new.example/"}`).want(t, 200, "")
+	moved := latest()
+	if moved.CanUndo {
+		t.Error("the Manager is offered to undo the change of the URL")
+	}
+	a.put("/v1/partners/acme", `{"url":"https://new.example/","headers":{"X-Key":"secret"}}`).want(t, 200, "")
+	before := a.get("/v1/partners/acme").body
+	for _, c := range []call{
+		undo(moved, ""), undo(moved, "?dry_run=true"), undo(moved, "?force=true"), undo(latest(), ""), undo(created, "?force=true"),
+		{method: "DELETE", path: "/v1/partners/acme", token: manager.Token},
+	} {
+		a.do(c).want(t, 403, "forbidden")
+	}
+	if diff := cmp.Diff(before, a.get("/v1/partners/acme").body); diff != "" {
+		t.Errorf("the partner has changed (-before +after):\n%s", diff)
+	}
+
+	// The partner's other fields remain the Manager's business.
+	csv := map[string]string{"Content-Type": "text/csv"}
+	a.do(call{method: "POST", path: "/v1/import/partners", body: "name,email\nacme,pay@acme.example\n", token: manager.Token, header: csv}).want(t, 200, "")
+	a.put("/v1/partners/acme", `{"url":"https://new.example/"}`).want(t, 200, "")
+	a.put("/v1/partners/acme", `{"url":"https://new.example/","coupons":["ACME"]}`).want(t, 200, "")
+	a.do(undo(latest(), "")).want(t, 200, "")
+
+	a.do(call{method: "DELETE", path: "/v1/partners/acme"}).want(t, 204, "")
+	deleted := latest()
+	a.do(undo(deleted, "")).want(t, 403, "forbidden")
+	a.do(call{method: "PUT", path: "/v1/partners/acme", body: `{"tags":["acme"]}`, token: manager.Token}).want(t, 201, "")
+	a.do(undo(deleted, "?force=true")).want(t, 403, "forbidden")
+	a.post("/v1/changes/"+deleted.ID+"/undo?force=true", "").want(t, 200, "")
+}

@@ -2513,7 +2513,7 @@ paths:
       tags: [clicks]
       operationId: deletePartner
       summary: Delete a partner
-      description: Scope `manage`. Its waiting postbacks are dropped too, and its tokens are revoked.
+      description: Scope `manage`, or `admin` if it gets postbacks. Its waiting postbacks are dropped too, and its tokens are revoked.
       parameters:
         - {$ref: '#/components/parameters/wait'}
         - {$ref: '#/components/parameters/If-Match'}

@@ -246,7 +246,7 @@ func (o *options) areas() admin.Options {
 			Store: o.Store, Partners: o.Partners, Stores: o.Stores, AdminTokens: o.AdminTokens, TokenUse: o.TokenUse, Sessions: o.Sessions, SSO: o.SSO,
 		},
 		Links:   &links.API{Store: o.Store, Node: n, Partners: o.Partners, Limits: o.Limits, Targets: n, Explainer: o.Explainer},
-		History: &history.API{Store: o.Store, Log: o.Clicks},
+		History: &history.API{Store: o.Store, Log: o.Clicks, Partners: o.Partners},
 		Clicks: &clicks.API{
 			Store: o.Store, Node: n, Log: o.Clicks, Sinks: o.Sinks, Bans: o.Bans, Erasures: o.Erasures, ClickIDs: n,
 			Counts: n, Reports: o.Reports, Datasets: o.Datasets,

@@ -74,7 +74,7 @@ func (n *Node) adminOptions(metrics http.Handler) admin.Options {
 			Targets:   targets.Of(n.store),
 			Explainer: explainer{n},
 		},
-		History: &history.API{Store: n.store, Log: log},
+		History: &history.API{Store: n.store, Log: log, Partners: knownPartners},
 		Clicks: &clicks.API{
 			Store:       n.store,
 			Node:        self,

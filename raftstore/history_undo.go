@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"turnout/raftstore/link"
+	"turnout/raftstore/module"
 	"turnout/raftstore/state/history"
 )
 
@@ -21,6 +22,9 @@ type UndoOptions struct {
 	// CheckSettings, if not nil, is called with the settings that the undo would store, and may
 	// change them. If it returns an error, the undo fails with it.
 	CheckSettings func(*link.Settings) error
+	// CheckCommand, if not nil, is called with each command that would revert an object of a module,
+	// also in a dry run. If it returns an error, the undo fails with it.
+	CheckCommand func(module.Command) error
 
 	// LogOffset is the last synced offset in this node's click log, to which a module may write the
 	// reverted records. If it is 0, the whole log may have to be scanned for them.

@@ -68,7 +68,11 @@ func (u *undo) revertCommand(o history.ObjectDiff) (command, error) {
 	}
 	for _, m := range module.Registered() {
 		if revert := m.Revert[o.Kind]; revert != nil {
-			return revert(u.s, o, u.Force)
+			c, err := revert(u.s, o, u.Force)
+			if c == nil || err != nil || u.CheckCommand == nil {
+				return c, err
+			}
+			return c, u.CheckCommand(c)
 		}
 	}
 	return nil, fmt.Errorf("this version can't undo a change of a %q", o.Kind)

@@ -7,6 +7,7 @@ import (
 	"turnout/admin/route"
 	"turnout/admin/settings"
 	"turnout/raftstore"
+	"turnout/sales/state/partners"
 )
 
 // API has the dependencies of the handlers. All fields are required unless their comment states otherwise.
@@ -14,6 +15,7 @@ type API struct {
 	Router   *route.Router
 	Store    Store
 	Log      Log
+	Partners Partners
 	Settings *settings.API // checks the settings that an undo brings back
 }
 
@@ -21,6 +23,11 @@ type API struct {
 type Store interface {
 	Changes(q raftstore.ChangeQuery) (raftstore.ChangePage, error)
 	Undo(ctx context.Context, id uint64, o raftstore.UndoOptions) (raftstore.UndoResult, error)
+}
+
+// Partners lists the partners, which an undo can change.
+type Partners interface {
+	Partners() map[string]partners.Entry
 }
 
 // Log is this node's click log.

@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"turnout/admin/partners/partnerguard"
 	"turnout/admin/route"
 	"turnout/api"
 	"turnout/raftstore"
+	"turnout/raftstore/collection"
 	"turnout/raftstore/link"
 	"turnout/raftstore/module"
 	"turnout/raftstore/state/history"
@@ -136,6 +138,17 @@ func mayUndo(p route.Caller, c *history.Change) bool {
 	return p.Meets(route.WriteLinks) && (c.Records.Kind == "" || managesChanges(p, c.Records.Kind))
 }
 
+// checkUndoCommand returns a problem if caller may not make the change that c makes. The command has the revision
+// of the partner as its precondition, so it can't replace another state than the one that is checked.
+func (a *API) checkUndoCommand(caller route.Caller, c module.Command) error {
+	w, ok := c.(collection.Write[partners.Partner])
+	if !ok {
+		return nil
+	}
+	old := a.Partners.Partners()[w.Name].Value
+	return partnerguard.Check(caller, &old, w.Value)
+}
+
 // changeKinds returns the values of the parameter what.
 func changeKinds() []string {
 	var ofModules []string
@@ -217,7 +230,9 @@ func (a *API) canUndo(r *route.Request, c *raftstore.Change) bool {
 		return true // A dry run could have to read millions of links.
 	}
 	// Some objects can't be restored, such as a deleted token.
-	u, err := a.Store.Undo(raftstore.WithAuthor(r.Context(), a.Router.Author(r)), c.ID, raftstore.UndoOptions{DryRun: true, Force: true})
+	o := raftstore.UndoOptions{DryRun: true, Force: true}
+	o.CheckCommand = func(c module.Command) error { return a.checkUndoCommand(r.Caller, c) }
+	u, err := a.Store.Undo(raftstore.WithAuthor(r.Context(), a.Router.Author(r)), c.ID, o)
 	return err == nil && len(u.Settings) > 0
 }
 
@@ -228,6 +243,7 @@ func (a *API) undoChange(w *route.Response, r *route.Request) error {
 	}
 	o := raftstore.UndoOptions{
 		Allow:         func(c *history.Change) bool { return mayUndo(r.Caller, c) },
+		CheckCommand:  func(c module.Command) error { return a.checkUndoCommand(r.Caller, c) },
 		LogOffset:     a.Log.Last(),
 		CheckSettings: func(next *link.Settings) error { return a.Settings.PrepareSettings(r.Context(), r, next) },
 	}

@@ -80,6 +80,7 @@ func (a *API) Routes() []route.Route {
 		Runs:       route.OnLeader,
 		ViaReplica: true,
 		Wait:       true,
+		Linearize:  true,
 		Handle:     a.deletePartner,
 	}, {
 		Pattern: "GET /v1/partners/{name}/refused",

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"turnout/admin/links/linkowner"
+	"turnout/admin/partners/partnerguard"
 	"turnout/admin/route"
 	"turnout/api"
 	"turnout/raftstore"
@@ -138,9 +139,6 @@ func (a *API) putKeepingPerson(ctx context.Context, r *route.Request, p *partner
 			return false, 0, err
 		}
 		old, exists := a.Partners.Partners()[name]
-		if err := checkPostbackChange(r.Caller, &old.Value, p); err != nil {
-			return false, 0, err
-		}
 		if sent["display_name"] == nil {
 			p.DisplayName = old.Value.DisplayName
 		}
@@ -155,7 +153,7 @@ func (a *API) putKeepingPerson(ctx context.Context, r *route.Request, p *partner
 		}
 		// Without a precondition, the write could revert a concurrent change of those fields.
 		unchanged := raftstore.Precondition{IfRevision: old.Revision, IfAbsent: !exists}
-		created, index, err = a.Partners.PutPartner(ctx, name, *p, cmp.Or(condition, unchanged))
+		created, index, err = a.partnersFor(r).PutPartner(ctx, name, *p, cmp.Or(condition, unchanged))
 		if condition == (raftstore.Precondition{}) && errors.Is(err, raftstore.ErrConflict) {
 			continue
 		}
@@ -166,17 +164,9 @@ func (a *API) putKeepingPerson(ctx context.Context, r *route.Request, p *partner
 	}
 }
 
-// checkPostbackChange returns a problem if next sends other requests than old, and p isn't an admin. Whoever chooses
-// them can reach the nodes' private network, and have the secret headers of any partner sent elsewhere.
-func checkPostbackChange(p route.Caller, old, next *partners.Partner) error {
-	sameMethod := old.Method == next.Method || next.URL == ""
-	sameSecrets := old.Secret == next.Secret && maps.Equal(old.Headers, next.Headers)
-	if p.Meets(route.Admin) || old.URL == next.URL && old.Body == next.Body && sameMethod && sameSecrets {
-		return nil
-	}
-	problem := api.NewProblem(api.KindForbidden, "the url, method, body, headers and secret of a partner's postbacks can only be changed with the scope %s", api.ScopeAdmin)
-	problem.Scopes = route.ToStrings(route.Admin.Scopes)
-	return problem
+// partnersFor returns the partners as the caller of r may write them. Handlers write partners only through it.
+func (a *API) partnersFor(r *route.Request) partnerguard.Writer {
+	return partnerguard.Writer{Store: a.Partners, Caller: r.Caller}
 }
 
 // withoutHeaderValues removes the offending value from a problem with a partner's secret headers.
@@ -194,7 +184,7 @@ func (a *API) deletePartner(w *route.Response, r *route.Request) error {
 	}
 	ctx, cancel := r.WriteContext()
 	defer cancel()
-	index, err := a.Partners.DeletePartner(ctx, r.Param, condition)
+	index, err := a.partnersFor(r).DeletePartner(ctx, r.Param, condition)
 	if err != nil {
 		return partnerNotFound(err, r.Param)
 	}
@@ -290,7 +280,7 @@ func (a *API) importPartners(w *route.Response, r *route.Request) (err error) {
 	if err := a.Store.Linearize(r.Context()); err != nil {
 		return route.SyncProblem(err)
 	}
-	plan, err := partnerfile.Read(r.Context(), a.Store, a.Partners, a.Router.TableSource(w, r), o)
+	plan, err := partnerfile.Read(r.Context(), a.Store, a.partnersFor(r), a.Router.TableSource(w, r), o)
 	switch {
 	case err != nil:
 		return route.TableProblem(err)
