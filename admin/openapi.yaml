@@ -2104,6 +2104,7 @@ paths:
               properties:
                 token: {type: string}
                 remember: {type: boolean, default: false, description: 'Start a session, if the cluster has a leader and has been upgraded'}
+                dry_run: {type: boolean, default: false, description: 'Only show who would be signed in. No cookie is set, and a sign-in link stays unused'}
       responses:
         '200': {$ref: '#/components/responses/Session'}
         default: {$ref: '#/components/responses/Problem'}

@@ -122,7 +122,7 @@ func (a *API) authenticatePartner(r *http.Request, authorization string) (route.
 		if _, exists := a.Partners.Partners()[t.Links.PartnerName()]; reason != "" || !exists || !strings.EqualFold(scheme, "Bearer") {
 			return route.Caller{}, false
 		}
-		return a.useToken(t), true
+		return a.useToken(r.Context(), t), true
 	}
 	if by, ok := verify(); ok {
 		return by, nil
@@ -175,7 +175,7 @@ func (a *API) verifyToken(r *http.Request, token string, how presentation) (by r
 		return route.Caller{ID: route.RootID, Scopes: route.Admin.Scopes, AdminToken: token, Owner: session.AdminOwner(a.Router.NodeID, token)}, ""
 	}
 	if t, reason := api.FindToken(a.Store, token, a.Router.Now()); reason == "" && (how == toSignIn || !route.OnPublicConsole(r)) {
-		by = a.useToken(t)
+		by = a.useToken(r.Context(), t)
 	} else if reason == "expired" {
 		return route.Caller{}, reason
 	} else if how != asBearer {
@@ -208,15 +208,17 @@ func (a *API) verifySession(ctx context.Context, secret string, isLink bool) rou
 		if err != nil {
 			return route.Caller{}
 		}
-		by = a.useToken(t)
+		by = a.useToken(ctx, t)
 	}
 	by.Owner, by.SessionID = v.Owner, v.ID
 	return by
 }
 
 // useToken records the use of a valid stored token, and returns its caller.
-func (a *API) useToken(t raftstore.Token) (by route.Caller) {
-	a.TokenUse.Set(t.ID, a.Router.Now())
+func (a *API) useToken(ctx context.Context, t raftstore.Token) (by route.Caller) {
+	if dryRun, _ := ctx.Value(dryRunKey{}).(bool); !dryRun {
+		a.TokenUse.Set(t.ID, a.Router.Now())
+	}
 	by.ID = t.ID
 	by.Owner = session.Owner(t.ID)
 	by.Binding = t.Links.Resolve(a.Partners)

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -82,10 +83,15 @@ type sessionPerson struct {
 type signInRequest struct {
 	Token    string `json:"token"`
 	Remember bool   `json:"remember,omitempty"` // start a session if possible
+	DryRun   bool   `json:"dry_run,omitempty"`  // only describe who would be signed in
 }
+
+// dryRunKey is the context key of a bool that is true if a token is only inspected, which doesn't count as its use.
+type dryRunKey struct{}
 
 // signIn verifies a token or sign-in link, and sets the session cookie. On the admin port, the cookie holds the
 // token itself if no session can be started, so that people can sign in to a cluster that has no leader.
+// A dry run only describes who would be signed in.
 func (a *API) signIn(w *route.Response, r *route.Request) error {
 	if r.Forwarded {
 		return a.startForwardedSession(w, r)
@@ -98,11 +104,14 @@ func (a *API) signIn(w *route.Response, r *route.Request) error {
 		return err
 	}
 	r.Header.Set("Authorization", "Bearer "+in.Token)
-	by, err := a.authenticate(r.Request, toSignIn)
+	by, err := a.authenticate(r.WithContext(context.WithValue(r.Context(), dryRunKey{}, in.DryRun)), toSignIn)
 	if err != nil {
 		return err
 	}
 	r.Caller = by
+	if in.DryRun {
+		return a.describeCaller(w, r)
+	}
 	// Merely signing in must not end the time in which an upgrade can be rolled back.
 	wanted := in.Remember && !route.OnPartnerPage(r.Request) && a.Store.LevelInUse() >= module.LevelCredit
 	if needed := by.SessionID != "" || route.OnPublicConsole(r.Request); needed || wanted {

@@ -2,10 +2,11 @@
 import { unauthorizedAt } from "./lib/api.js";
 import { useLoad } from "./lib/load.js";
 import { html, render, useLayoutEffect } from "./lib/preact.js";
-import { loadSession, session } from "./lib/session.js";
+import { loadSession, pendingLink, session } from "./lib/session.js";
 import { Shell } from "./shell/shell.js";
 import { SignIn } from "./shell/signin.js";
 import { closeDialogs } from "./ui/dialog.js";
+import { LinkPrompt } from "./ui/link-prompt.js";
 import { Loaded } from "./ui/page.js";
 import { closeToast } from "./ui/toast.js";
 
@@ -17,12 +18,14 @@ function PartnerPage({ user }) {
 
 function App() {
   const user = session.use();
+  const link = pendingLink.use();
   const result = useLoad(loadSession, [unauthorizedAt.use()]);
   useLayoutEffect(() => {
     if (user) return;
     closeDialogs();
     closeToast();
   }, [user]);
+  if (link && user !== undefined) return html`<${LinkPrompt} link=${link} />`;
   if (user?.partner) return html`<${PartnerPage} user=${user} />`;
   if (user) return html`<${Shell} user=${user} />`;
   if (user === null) return html`<${SignIn} />`;

@@ -126,7 +126,7 @@ func (s *settings) measureConsole(w *workload, links, conversions int) (column [
 			token = invitation.Token
 		}
 		if token != signedIn {
-			if _, err := loadConsole(browser, console, "#invite="+url.QueryEscape(token)); err != nil {
+			if err := signInToConsole(browser, console, token); err != nil {
 				return nil, fmt.Errorf("sign in: %w", err)
 			}
 			signedIn = token
@@ -195,6 +195,20 @@ const waitForPage = `new Promise((resolve, reject) => {
   new MutationObserver(check).observe(document, { subtree: true, childList: true, attributeFilter: ["aria-busy"] });
   check();
 })`
+
+// signInToConsole gives the browser a session for token.
+func signInToConsole(c *chromium, console, token string) error {
+	script := fmt.Sprintf(`fetch("/v1/session", { method: "POST", headers: { "Content-Type": "application/json" },
+  body: JSON.stringify({ token: %q, remember: true }) }).then((response) => response.status)`, token)
+	var result struct{ Result struct{ Value int } }
+	err := errors.Join(c.replies.SetReadDeadline(time.Now().Add(chromiumTimeout)),
+		c.call("Page.navigate", map[string]any{"url": console}, new(struct{})),
+		c.call("Runtime.evaluate", map[string]any{"expression": script, "awaitPromise": true}, &result))
+	if err == nil && result.Result.Value != http.StatusOK {
+		return fmt.Errorf("status %d", result.Result.Value)
+	}
+	return err
+}
 
 // loadConsole opens a page of the console in a new document, and returns how many seconds that took. It
 // fails if the page shows an error. The preceding document has the same origin, as it does for a reload, so

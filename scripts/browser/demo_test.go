@@ -84,7 +84,7 @@ func TestDemo(t *testing.T) {
 	console, partnerPage := startDemo(t)
 	p := openPage(t)
 	p.useEveningZone() // Today's chart is then nearly full.
-	p.do(chromedp.Navigate(console))
+	p.followLink(console)
 	p.waitText(demoNotice, "summer/sandals", "instagram.com", "Mia Müller", "Compared with", "All systems normal")
 	p.checkAccessibility("overview")
 	p.takePicture("console-dark", "dark")
@@ -108,7 +108,7 @@ func TestDemo(t *testing.T) {
 	}
 	checkDemoIsOffline(p)
 
-	p.do(chromedp.Navigate(partnerPage))
+	p.followLink(partnerPage)
 	p.waitText(demoNotice, "Sun & Sand Creators")
 	p.screenshot("demo-partner-page")
 	p.click("Links")

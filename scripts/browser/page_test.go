@@ -240,6 +240,22 @@ func (p *page) visit(address string, texts ...string) {
 	p.waitText(texts...)
 }
 
+// followLink opens a sign-in link or an invitation, and accepts it.
+func (p *page) followLink(address string) {
+	p.t.Helper()
+	p.do(chromedp.Navigate(address))
+	p.acceptLink()
+}
+
+// acceptLink signs in with the link that the page has opened.
+func (p *page) acceptLink() {
+	p.t.Helper()
+	const button = `document.querySelector(".link-prompt button.primary")`
+	p.waitFor(button)
+	p.run(button + ".click()")
+	p.waitFor("!" + button)
+}
+
 // click clicks the button, link, checkbox or section with the given name. If within is given, the
 // element must be in the row or card that contains that text.
 func (p *page) click(name string, within ...string) {

@@ -162,7 +162,7 @@ func TestPartnerWithPostbacks(t *testing.T) {
 	// Without a public host, an invitation opens the partner page on the admin port, until the partner is deleted.
 	p.visit("partner?name=mia-berg", "no public address yet")
 	partner := openPage(t)
-	partner.do(chromedp.Navigate(p.createInvitation("Create invitation link")))
+	partner.followLink(p.createInvitation("Create invitation link"))
 	partner.waitText("You earn 5.00 EUR for each sale")
 	partner.click("Links")
 	partner.waitText(xssPayload)

@@ -41,14 +41,22 @@ func TestPublicConsole(t *testing.T) {
 	if err := json.Unmarshal(n.call("POST", "/v1/sign-in-links", ""), &link); err != nil {
 		t.Fatal(err)
 	}
+	scanner := openLink(t, link.URL)
+	scanner.waitText("Sign in as admin")
+	if got := scanner.run(`return String((await fetch("v1/session")).status)`); got != "401" {
+		t.Errorf("before a click, the session has the status %s, want 401", got)
+	}
 	owner := openLink(t, link.URL)
+	owner.acceptLink()
+	scanner.acceptLink()
+	scanner.waitText("This sign-in link has been used or has expired.")
 	owner.waitText("1 of ")
 	owner.waitFor(`location.hash === "#/"`)
 	guest := openLink(t, link.URL)
 	guest.waitText("This sign-in link has been used or has expired.")
 	guest.screenshot("public-sign-in")
 
-	guest.do(chromedp.Navigate(owner.inviteEditor("Ann")))
+	guest.followLink(owner.inviteEditor("Ann"))
 	guest.waitText("Ann", "Editor")
 	guest.visit("import", "Drop a file here")
 	guest.upload("File", "links.csv", "slug,target\nhats,https://shop.example/hats\n")
@@ -67,7 +75,7 @@ func TestPublicConsole(t *testing.T) {
 	owner.click("Add a device")
 	owner.waitText("Scan the code")
 	owner.screenshot("add-device")
-	guest.do(chromedp.Navigate(owner.run(`return document.querySelector("dialog code").textContent`)))
+	guest.followLink(owner.run(`return document.querySelector("dialog code").textContent`))
 	guest.waitText("Get started")
 	owner.click("Done")
 	owner.waitText("This device", "Sign out all others")
@@ -83,7 +91,7 @@ func TestPublicConsole(t *testing.T) {
 	owner.visit("partner?name=mia")
 	owner.click("Publish it")
 	owner.waitGone("isn't published yet")
-	guest.do(chromedp.Navigate(owner.createInvitation("Create invitation link")))
+	guest.followLink(owner.createInvitation("Create invitation link"))
 	guest.waitText("You earn 10% of each sale.")
 	guest.waitFor(`location.pathname === "/_/partner/"`)
 	guest.screenshot("public-partner-page")

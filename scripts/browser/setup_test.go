@@ -40,9 +40,11 @@ func startBrowser(t *testing.T, person, address string) *page {
 
 func TestAfterSetup(t *testing.T) {
 	owner := startBrowser(t, "owner", *consoleLink)
+	owner.acceptLink()
 	owner.waitText("Get started")
 	owner.screenshot("owner-after-setup")
 	colleague := startBrowser(t, "colleague", owner.inviteEditor("Ann"))
+	colleague.acceptLink()
 	colleague.waitText("Ann", "Editor")
 	colleague.screenshot("colleague-after-setup")
 	colleague.click("Links")

@@ -87,8 +87,15 @@ func TestInvitation(t *testing.T) {
 	admin.checkAccessibility("invitation")
 	admin.click("Done")
 
+	// Opening the link neither uses it nor ends the current session.
+	admin.do(chromedp.Navigate(link))
+	admin.waitText("Sign in as "+xssPayload, "with the role Viewer", "That ends your session as admin")
+	admin.checkAccessibility("link-prompt")
+	admin.click(admin.run(`return document.querySelector(".link-prompt button:not(.primary)").textContent`))
+	admin.visit("tokens", "Not yet")
+
 	guest := openPage(t)
-	guest.do(chromedp.Navigate(link))
+	guest.followLink(link)
 	guest.waitText(xssPayload, "Viewer")
 	if got := guest.run("return location.href"); strings.Contains(got, "invite") {
 		t.Errorf("the address bar still has the token: %s", got)

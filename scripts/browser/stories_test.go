@@ -172,7 +172,7 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	if _, err := chromedp.Call(p.ctx, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true}); err != nil {
 		t.Fatal(err)
 	}
-	p.do(chromedp.Navigate(invitation))
+	p.followLink(invitation)
 	p.waitText("You earn 10% of each sale.")
 	if address := p.run("return location.href"); strings.Contains(address, "invite") {
 		t.Errorf("the address bar still shows %s", address)
@@ -224,5 +224,6 @@ func TestInfluencerSeesOnlyTheirOwnNumbers(t *testing.T) {
 	p.run("location.href = " + quoted(invitation))
 	p.waitText("was revoked")
 	p.run("location.href = " + quoted(renewed))
+	p.acceptLink()
 	p.wantBalance("16.55 USD", "–", "–")
 }

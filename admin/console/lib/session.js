@@ -21,19 +21,48 @@ export const consoleAddress = () => session.get()?.console_url ?? location.origi
 /** invitationURL returns a link that signs its holder in with token. base is the address of the console, or of the partner page. */
 export const invitationURL = (token, base = consoleAddress()) => `${base}${invitationPrefix}${encodeURIComponent(token)}`;
 
-// acceptInvitation signs in with the token in the address, if there is one. It first removes the token from the address bar.
-async function acceptInvitation() {
+/**
+ * @typedef {object} PendingLink A link that was opened but not used yet. It also has the fields of the session that it would start.
+ * @property {"invite" | "login"} kind
+ * @property {string} token
+ * @property {string} name
+ * @property {string} role
+ */
+
+/** pendingLink holds the PendingLink that waits for the user's decision, or null. */
+export const pendingLink = createStore(null);
+
+function refuseLink(kind, problem) {
+  const refused = kind === "invite" ? "This invitation has expired or was revoked. Ask for a new one."
+    : "This sign-in link has been used or has expired. It works once, for 15 minutes.";
+  invitationError.set(problem.unauthorized ? refused : `The ${kind === "invite" ? "invitation" : "link"} didn't work, so open it again. ${problem.message}`);
+  pendingLink.set(null);
+}
+
+// inspectLink finds out whose token is in the address, if there is one, without using it. It first removes the token from the address bar.
+async function inspectLink() {
   if (!hasToken()) return;
   const [[kind, token]] = new URLSearchParams(location.hash.slice(1));
   navigate(href(""), { replace: true });
   try {
-    await post("/v1/session", { token, remember: true });
-    session.set(undefined); // Nothing of a previous user's pages may remain.
+    pendingLink.set({ ...describe(await post("/v1/session", { token, dry_run: true })), kind, token });
     invitationError.set(null);
   } catch (problem) {
-    const refused = kind === "invite" ? "This invitation has expired or was revoked. Ask for a new one."
-      : "This sign-in link has been used or has expired. It works once, for 15 minutes.";
-    invitationError.set(problem.unauthorized ? refused : `The ${kind === "invite" ? "invitation" : "link"} didn't work, so open it again. ${problem.message}`);
+    refuseLink(kind, problem);
+  }
+}
+
+/**
+ * acceptLink signs in with a pending link. It throws a Problem if that may work on another try.
+ * @param {PendingLink} link
+ */
+export async function acceptLink({ kind, token }) {
+  try {
+    session.set(describe(await post("/v1/session", { token, remember: true })));
+    pendingLink.set(null);
+  } catch (problem) {
+    if (!problem.unauthorized) throw problem;
+    refuseLink(kind, problem);
   }
 }
 
@@ -59,9 +88,9 @@ function describe(response) {
   return { ...response, name: response.person?.name || response.person?.email || response.by, role, bound, can };
 }
 
-/** loadSession accepts an invitation in the address, and asks the node who is signed in. It throws a Problem if the node can't tell. */
+/** loadSession inspects a link in the address, and asks the node who is signed in. It throws a Problem if the node can't tell. */
 export async function loadSession() {
-  await acceptInvitation();
+  await inspectLink();
   try {
     session.set(describe(await get("/v1/session")));
   } catch (problem) {

@@ -3,8 +3,9 @@
 import { unauthorizedAt } from "../lib/api.js";
 import { useLoad } from "../lib/load.js";
 import { html, render, useLayoutEffect } from "../lib/preact.js";
-import { invitationError, loadSession, session } from "../lib/session.js";
+import { invitationError, loadSession, pendingLink, session } from "../lib/session.js";
 import { closeDialogs } from "../ui/dialog.js";
+import { LinkPrompt } from "../ui/link-prompt.js";
 import { Loaded, Notice } from "../ui/page.js";
 import { closeToast } from "../ui/toast.js";
 import { Portal } from "./portal.js";
@@ -23,12 +24,14 @@ function SignedOut() {
 
 function App() {
   const user = session.use();
+  const link = pendingLink.use();
   const result = useLoad(loadSession, [unauthorizedAt.use()]);
   useLayoutEffect(() => {
     if (user) return;
     closeDialogs();
     closeToast();
   }, [user]);
+  if (link && user !== undefined) return html`<${LinkPrompt} link=${link} />`;
   if (user) return html`<${Portal} user=${user} />`;
   if (user === null) return html`<${SignedOut} />`;
   return html`<main class="centered"><h1 class="visually-hidden">Partner page</h1><${Loaded} result=${result} /></main>`;
