@@ -109,6 +109,7 @@ func TestInvitation(t *testing.T) {
 	if rows[0]["Last used"] == "Not yet" || rows[0]["Expires"] == "Never" {
 		t.Errorf("the last use or the expiry is missing: %q", rows[0])
 	}
+	admin.waitText("statements with their orders and rates")
 	admin.checkAccessibility("team")
 	admin.click("Revoke", xssPayload)
 	admin.click("Revoke access")

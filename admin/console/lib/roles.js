@@ -2,9 +2,9 @@
 
 /** roles lists the roles, from the least to the most powerful. */
 export const roles = [
-  { name: "Viewer", scopes: ["links:read", "reports:read"], description: "Can see links and reports." },
-  { name: "Editor", scopes: ["links:write", "reports:read"], description: "Can create, change and delete links, and see reports." },
-  { name: "Manager", scopes: ["manage"], description: "Can run links, partners, sales and payments, but not settings or the team." },
+  { name: "Viewer", scopes: ["links:read", "reports:read"], description: "Can see links, reports and costs, and partners' statements with their orders and rates." },
+  { name: "Editor", scopes: ["links:write", "reports:read"], description: "Can see what a Viewer sees, and create, change and delete links." },
+  { name: "Manager", scopes: ["manage"], description: "Can also see single clicks and sales, and partners' payout details. Can run links, partners, sales and payments, but not settings or the team." },
   { name: "Admin", scopes: ["admin"], description: "Can do everything, including sales, partners, settings and the team." },
 ];
 
@@ -12,7 +12,7 @@ export const roles = [
 export const scopeLabels = {
   "links:read": "See links",
   "links:write": "Edit links",
-  "reports:read": "See reports",
+  "reports:read": "See reports and statements",
   "clicks:read": "See single clicks and sales",
   postback: "Report sales",
   manage: "Run links, partners, sales and payments",

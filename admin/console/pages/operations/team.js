@@ -3,7 +3,7 @@ import { ago, day, money } from "../../lib/format.js";
 import { useLoad } from "../../lib/load.js";
 import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useEffect } from "../../lib/preact.js";
-import { describeScopes } from "../../lib/roles.js";
+import { describeScopes, roles } from "../../lib/roles.js";
 import { href, setParams } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
 import { confirmDialog } from "../../ui/dialog.js";
@@ -32,6 +32,8 @@ function Expiry({ time }) {
   if (!time) return "Never";
   return new Date(time) < Date.now() ? html`<${Badge} tone="warning">Expired ${day(time)}<//>` : html`<${Time} value=${time} format=${day} />`;
 }
+
+const roleColumns = [{ title: "Role", cell: (role) => role.name }, { title: "Rights", cell: (role) => role.description }];
 
 /** Team lists who has access. The parameter invite opens the dialog for a new invitation. */
 export default function Team({ params, user }) {
@@ -75,6 +77,9 @@ export default function Team({ params, user }) {
           <${Card} flush title="Partners and networks" description="Partners see only their own page. Networks can only report sales.">
             ${table("Partners and networks", tokens.filter((token) => !isTeamMember(token)))}
           <//>`}`}
+      <//>
+      <${Card} flush title="Roles" description="People who are limited to some links see only those links and their reports.">
+        <${Table} label="Roles" columns=${roleColumns} rows=${roles} rowKey=${(role) => role.name} />
       <//>
       <p class="muted">People who use <a href=${href("settings", { section: "sign-in" })}>single sign-on</a> need no invitation, and aren't listed here.</p>
     <//>`;
