@@ -12,6 +12,7 @@ import (
 	"turnout/raftstore"
 	"turnout/raftstore/link"
 	"turnout/raftstore/state/targets"
+	"turnout/raftstore/table"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/costs"
 	"turnout/sales/state/partners"
@@ -84,6 +85,8 @@ func (s *fakeStore) Get(k link.Key) (*link.Link, error) {
 	}
 	return nil, raftstore.ErrNotFound
 }
+
+func (s *fakeStore) Find(_, _ []byte, _ *table.Match) bool { return false }
 
 func (s *fakeStore) sorted(domain, prefix string) []*link.Link {
 	var out []*link.Link

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"turnout/admin/links/linkowner"
 	"turnout/admin/route"
 	"turnout/api"
 	"turnout/raftstore"
@@ -85,11 +86,12 @@ func (a *API) putLink(w *route.Response, r *route.Request) error {
 	ctx, cancel := r.WriteContext()
 	defer cancel()
 	old, _ := a.Store.Get(key) // A link that is missing or unreadable can still be written.
+	served := linkowner.Serving(a.Store, key)
 	res, err := a.Store.Put(ctx, l, p)
 	if err != nil {
 		return body.Annotate(err)
 	}
-	return a.respondWithLink(w, r, res, append(notices, a.givenNotices(old, res.Link)...))
+	return a.respondWithLink(w, r, res, append(notices, a.givenNotices(old, served, res.Link)...))
 }
 
 // respondWithLink responds with the link that was written. If the link has a click limit,
@@ -213,6 +215,7 @@ func (a *API) createLink(w *route.Response, r *route.Request) error {
 		if err != nil {
 			return err
 		}
+		served := linkowner.Serving(a.Store, l.Key())
 		res, err := a.Store.Create(ctx, l, idempotencyKey, sha256.Sum256(raw))
 		if errors.Is(err, raftstore.ErrExists) {
 			if random && try < maxRandomSlugAttempts {
@@ -223,7 +226,7 @@ func (a *API) createLink(w *route.Response, r *route.Request) error {
 		if err != nil {
 			return body.Annotate(err)
 		}
-		return a.respondWithLink(w, r, res, notices)
+		return a.respondWithLink(w, r, res, append(notices, a.givenNotices(nil, served, res.Link)...))
 	}
 }
 

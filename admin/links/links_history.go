@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"turnout/admin/links/linkowner"
 	"turnout/admin/route"
 	"turnout/api"
 	"turnout/raftstore"
@@ -32,6 +33,7 @@ func (a *API) restoreLink(w *route.Response, r *route.Request) error {
 	}
 	ctx, cancel := r.WriteContext()
 	defer cancel()
+	served := linkowner.Serving(a.Store, k)
 	res, err := a.Store.RestoreLink(ctx, k)
 	switch {
 	case errors.Is(err, raftstore.ErrNotFound):
@@ -41,5 +43,5 @@ func (a *API) restoreLink(w *route.Response, r *route.Request) error {
 	case err != nil:
 		return err
 	}
-	return a.respondWithLink(w, r, res, nil)
+	return a.respondWithLink(w, r, res, a.givenNotices(nil, served, res.Link))
 }

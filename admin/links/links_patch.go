@@ -59,7 +59,7 @@ func (a *API) patchLink(w *route.Response, r *route.Request) error {
 		if err != nil {
 			return body.Annotate(err)
 		}
-		return a.respondWithLink(w, r, res, append(notices, a.givenNotices(now, res.Link)...))
+		return a.respondWithLink(w, r, res, append(notices, a.givenNotices(now, nil, res.Link)...))
 	}
 }
 

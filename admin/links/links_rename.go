@@ -3,6 +3,7 @@ package links
 import (
 	"errors"
 
+	"turnout/admin/links/linkowner"
 	"turnout/admin/route"
 	"turnout/api"
 	"turnout/raftstore"
@@ -44,6 +45,7 @@ func (a *API) renameLink(w *route.Response, r *route.Request) error {
 		if slug == old.Slug {
 			return api.NewProblem(api.KindExists, "the link already has the slug %q", api.Clip(slug)).At("slug", in.Slug)
 		}
+		served := linkowner.Serving(a.Store, link.Key{Domain: old.Domain, Match: old.Match, Slug: slug})
 		res, err := a.Store.Rename(ctx, old, slug, in.KeepOld)
 		switch {
 		case errors.Is(err, raftstore.ErrConflict):
@@ -56,6 +58,6 @@ func (a *API) renameLink(w *route.Response, r *route.Request) error {
 		case err != nil:
 			return err
 		}
-		return a.respondWithLink(w, r, res, a.givenNotices(old, res.Link))
+		return a.respondWithLink(w, r, res, a.givenNotices(old, served, res.Link))
 	}
 }

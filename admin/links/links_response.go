@@ -54,13 +54,15 @@ func withNotices(l json.Marshaler, notices []string) json.Marshaler {
 	return extendedLink{l, "notices", notices}
 }
 
-// givenNotices returns a notice for each partner that gains a link when it changes from old, which may be nil, to l.
-func (a *API) givenNotices(old, l *link.Link) (notices []string) {
-	if old == nil || old.Slug == l.Slug && slices.Equal(old.Tags, l.Tags) {
+// givenNotices returns a notice for each partner that gains a link when it changes from old to l, or when l takes over
+// visitors from served; see [linkowner.Serving]. Both old and served may be nil.
+func (a *API) givenNotices(old, served, l *link.Link) (notices []string) {
+	if served == nil && (old == nil || old.Slug == l.Slug && slices.Equal(old.Tags, l.Tags)) {
 		return nil
 	}
 	t := linkowner.NewTally(a.Partners.Partners())
 	t.Add(old, l)
+	t.AddTaken(served, l)
 	for _, g := range t.Given() {
 		notices = append(notices, g.Notice())
 	}

@@ -45,6 +45,7 @@ import (
 
 // Store is the subset of [raftstore.Store] that an import uses.
 type Store interface {
+	linkowner.Finder
 	AppliedIndex() uint64
 	BeginChange(ctx context.Context) (change uint64, err error)
 
