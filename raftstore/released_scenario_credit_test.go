@@ -71,11 +71,9 @@ func (c *scenario) decide() {
 	}
 }
 
-// laterOperations changes the months of statements, pays by payout, records a download, and completes the carryovers.
+// laterOperations changes the months of statements, records a download, and completes the carryovers.
 func (c *scenario) laterOperations() {
 	check(statements.Of(c.s).UseTimeZone(c.ctx, time.FixedZone("Pacific/Kiritimati", 14*60*60)))
-	c.payout(statements.PayoutCanceled)
-	c.payout(statements.PayoutPaid)
 	for _, method := range []string{partners.PayPal, partners.Wise} {
 		check(c.putPartner("li", func(p *partners.Partner) {
 			p.Person = partners.Person{DisplayName: "李娜", Email: "li@x.example", Note: "VIP", Payout: &partners.Payout{Method: method, Email: "li@x.example"}}
@@ -88,14 +86,29 @@ func (c *scenario) laterOperations() {
 	must(c.s.propose(c.ctx, must(conversions.DecodeReconcile(new(record.Decode(h.Append(nil)))))))
 }
 
-// payout exports all that is payable in USD, and closes the payout with the given status after another sale.
-func (c *scenario) payout(status string) {
+// accounts pays by transfers, one of which comes back, and adds a bonus.
+func (c *scenario) accounts() {
+	s, amount := statements.Of(c.s), money.Amount("12.50").Decimal()
+	must(s.ChangeAccount(c.ctx, statements.Adjust{Partner: "mia", Amount: amount, Currency: "CHF", Note: "a post"}))
+	c.payout(statements.PayoutCanceled, "USD")
+	c.payout(statements.PayoutPaid, "USD")
+	id := c.payout(statements.PayoutPaid, "CHF")
+	must(s.ChangeAccount(c.ctx, statements.ReturnTransfer{Payout: id, Partner: "mia", Currency: "CHF", By: "ann"}))
+	must(s.ChangeAccount(c.ctx, statements.RecordPayment{Partner: "mia", Amount: amount, Currency: "USD", By: "ann", Reference: "cash"}))
+}
+
+// payout exports all that is payable in a currency, and closes the payout with the given status after another sale.
+func (c *scenario) payout(status, currency string) (id string) {
 	s := statements.Of(c.s)
-	p := statements.Payout{PayoutHeader: statements.PayoutHeader{ID: status + c.now().Format(time.RFC3339Nano), Service: "paypal", CreatedBy: "ann"}}
-	for _, b := range must(s.Balances(c.now())) {
-		p.Items = append(p.Items, statements.PayoutItem{Partner: b.Partner, Amount: statements.Money{"USD": b.Payable["USD"]}.Strings(), Lines: b.Lines["USD"]})
+	header := statements.PayoutHeader{ID: status + c.now().Format(time.RFC3339Nano), Service: "paypal", CreatedBy: "ann"}
+	p := statements.Payout{PayoutHeader: header, ByAmount: true}
+	for _, b := range must(s.Balances(c.now(), time.Time{})) {
+		if amount := b.Payable[currency]; amount.IsPositive() {
+			p.Items = append(p.Items, statements.PayoutItem{Partner: b.Partner, Amount: statements.Money{currency: amount}.Strings()})
+		}
 	}
 	must(s.CreatePayout(c.ctx, statements.CreatePayout{Payout: p}))
 	c.postback()
 	must(s.ClosePayout(c.ctx, statements.ClosePayout{ID: p.ID, Status: status, By: "bob", Reference: "batch"}))
+	return p.ID
 }

@@ -49,6 +49,7 @@ func TestScenario(t *testing.T) {
 	first.salesAndOrders(200)
 	first.laterOperations()
 	check(first.s.UseLevel(first.ctx, levelAccounts))
+	first.accounts()
 	first.salesAndOrders(100)
 	first.imports()
 	first.erasure()

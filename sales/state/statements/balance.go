@@ -118,31 +118,50 @@ func (v view) lastSent(partner string) (last time.Time, err error) {
 			}
 		}
 	}
-	return last, nil
+	transfers, err := v.transfers(partner)
+	for _, t := range transfers {
+		if t.ExportedAt.After(last) {
+			last = t.ExportedAt
+		}
+	}
+	return last, err
 }
 
-// A Balance is what a partner is owed across all open statements.
+// A Balance is what a partner is owed across all months.
 type Balance struct {
 	Partner       string
 	Payable, Held Money
-	Lines         map[string][]LineID // the payable lines, by the currency of their commission
-	OpenLines     int                 // includes the held lines
-	Payout        string              // ID of the pending payout that includes the partner, if any
-	LastSent      time.Time           // as in [Owed]
-	Restore       *Restore            // as in [Statement]
+	Later         Money     // what would be payable too, but for the cut-off
+	Payout        string    // ID of the pending payout that includes the partner, if any
+	LastSent      time.Time // as in [Owed]
+	Restore       *Restore  // as in [Statement]
+
+	// These fields are set unless [Statements.PaysByAmount].
+	Lines     map[string][]LineID // the payable lines, by the currency of their commission
+	OpenLines int                 // includes the held lines
 }
 
-// Balances returns the balances of the partners that have unpaid lines, as they are at the given time, sorted by
-// partner.
-func (s *Statements) Balances(now time.Time) (list []Balance, err error) {
+// PaysByAmount reports whether new payouts must have [Payout.ByAmount] set, which they do once all members support it.
+func (s *Statements) PaysByAmount() bool { return s.log.Supports(module.LevelAccounts) }
+
+// Balances returns the balances that aren't settled, as they are at the given time, sorted by partner. Unless cutoff is
+// zero, what was earned from then on isn't payable, but refunds and deductions count whenever they came.
+func (s *Statements) Balances(now, cutoff time.Time) (list []Balance, err error) {
+	byAmount := s.PaysByAmount()
 	err = s.log.View(func(tx *bbolt.Tx) error {
 		v := viewOf(tx)
 		for _, partner := range slices.Sorted(maps.Keys(v.partners())) {
 			b, err := v.balance(partner, now)
+			if err == nil && !cutoff.IsZero() {
+				err = v.postpone(&b, now, cutoff)
+			}
+			if err == nil && !byAmount {
+				err = v.listLines(&b, now)
+			}
 			if err != nil {
 				return err
 			}
-			if b.OpenLines > 0 {
+			if len(b.Payable)+len(b.Held) > 0 {
 				list = append(list, b)
 			}
 		}
@@ -152,33 +171,70 @@ func (s *Statements) Balances(now time.Time) (list []Balance, err error) {
 }
 
 func (v view) balance(partner string, now time.Time) (Balance, error) {
-	b := Balance{Partner: partner, Lines: map[string][]LineID{}}
-	var held accumulator
-	months, payable, err := v.sumOpenLines(partner, func(key []byte, p *packedLine) bool {
-		b.OpenLines++
-		if heldFor(p.hold, p.due, now) != NotHeld {
-			held.add(&p.commission)
-			return false
-		}
-		currency := string(p.commission.currency[:])
-		b.Lines[currency] = append(b.Lines[currency], lineID(key))
-		return true
-	})
+	all, err := v.books(partner, 0, now)
 	if err != nil {
-		return b, err
+		return Balance{}, err
 	}
 	reserved, err := v.reservation(partner)
 	if err != nil {
-		return b, err
+		return Balance{}, err
 	}
-	b.Payable = payable
-	b.Held = held.sum()
-	b.Payout = reserved.payout
-	if len(months) > 0 {
-		if b.Restore, err = v.restoreSince(partner, slices.Min(slices.Collect(maps.Keys(months)))); err != nil {
+	owed := all.owed()
+	b := Balance{Partner: partner, Payable: owed.Payable, Held: owed.Held, Payout: reserved.payout}
+	if i := slices.IndexFunc(owed.Months, func(m Month) bool { return len(all.totals[m].Payable) > 0 }); i >= 0 {
+		if b.Restore, err = v.restoreSince(partner, owed.Months[i]); err != nil {
 			return b, err
 		}
 	}
 	b.LastSent, err = v.lastSent(partner)
 	return b, err
+}
+
+// postpone moves what was earned from cutoff on from b.Payable to b.Later.
+func (v view) postpone(b *Balance, now, cutoff time.Time) error {
+	type sale struct {
+		number   uint32
+		currency string
+	}
+	changes := map[sale]money.Decimal{}
+	for _, m := range v.months(b.Partner) {
+		if v.isPaid(b.Partner, m) {
+			continue
+		}
+		lines, err := v.appendLines(nil, monthKey(keyLine, b.Partner, m))
+		if err != nil {
+			return err
+		}
+		for _, l := range lines {
+			if l.HeldFor(now) == NotHeld && !l.Time.Before(cutoff) {
+				key := sale{l.sale, l.CommissionCurrency}
+				changes[key] = changes[key].Add(l.Commission)
+			}
+		}
+	}
+	b.Later = Money{}
+	for key, amount := range changes {
+		if payable := b.Payable[key.currency]; amount.GreaterThan(payable) {
+			amount = payable
+		}
+		if amount.IsPositive() {
+			b.Later.Add(Money{key.currency: amount})
+			b.Payable.Sub(Money{key.currency: amount})
+		}
+	}
+	return nil
+}
+
+// listLines sets b.Lines and b.OpenLines.
+func (v view) listLines(b *Balance, now time.Time) error {
+	b.Lines = map[string][]LineID{}
+	_, _, err := v.sumOpenLines(b.Partner, func(key []byte, p *packedLine) bool {
+		b.OpenLines++
+		if heldFor(p.hold, p.due, now) == NotHeld {
+			currency := string(p.commission.currency[:])
+			b.Lines[currency] = append(b.Lines[currency], lineID(key))
+		}
+		return false
+	})
+	return err
 }

@@ -32,7 +32,7 @@ type Sale struct {
 // holds of its lines. It must be called while a command is applied.
 //
 // A new line joins the sale's unpaid lines, so that a sale and its refund cancel out before either is
-// paid. If there are none, it goes to the first open month from its own time.
+// paid. If there are none, or a transfer may have paid them, it goes to the first open month from its own time.
 func Book(tx *module.Tx, s *Sale) (err error) {
 	v := viewOf(tx.Bolt)
 	v.FillPercent = 0.9 // Most lines are appended to their statement.
@@ -60,6 +60,13 @@ func Book(tx *module.Tx, s *Sale) (err error) {
 		return err
 	}
 	next.month = months.monthOf(next.Time)
+	transferred := false
+	if len(lines) > 0 {
+		if transferred, err = v.hasTransferSince(s.Partner, lines[0].Time); err != nil {
+			return err
+		}
+	}
+	ownMonth := next.month
 	joined := false
 	for i := range lines {
 		l := &lines[i]
@@ -80,6 +87,9 @@ func Book(tx *module.Tx, s *Sale) (err error) {
 		if err := tx.Put(v.Bucket, l.key(s.Partner), l.append(nil)); err != nil {
 			return err
 		}
+	}
+	if transferred {
+		next.month = max(next.month, ownMonth)
 	}
 	next.month = v.firstOpen(s.Partner, next.month)
 	changes := differences(lines, s.Amounts)

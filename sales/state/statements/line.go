@@ -20,9 +20,11 @@ const (
 	KindRefund          // a sale was refunded, in part or in full, or canceled
 	KindCorrection      // a sale changed in another way
 	KindReview          // a reviewer rejected the commission, or approved it after all
+	KindBonus           // added by a person, without a sale
+	KindDeduction       // a negative bonus
 )
 
-var kindNames = [...]string{"sale", "renewal", "refund", "correction", "review"}
+var kindNames = [...]string{"sale", "renewal", "refund", "correction", "review", "bonus", "deduction"}
 
 func (k Kind) String() string { return kindNames[k] }
 
@@ -75,6 +77,9 @@ type Line struct {
 	Kind Kind
 	Time time.Time
 	Due  time.Time // end of the holding period; zero if there is none
+	Note string    // only for a bonus or deduction
+	// Covered means that transfers have paid the line, although its statement is open. It isn't stored.
+	Covered bool
 
 	hold         Hold
 	month        Month
@@ -108,6 +113,9 @@ func (l *Line) append(dst []byte) []byte {
 	dst = record.AppendTime(append(dst, byte(l.Kind)), l.Time)
 	for _, text := range [...]string{l.ClickID, l.TxID, l.Number, l.Coupon, l.Link, l.Rate} {
 		dst = record.AppendString(dst, text)
+	}
+	if l.Kind >= KindBonus {
+		dst = record.AppendString(dst, l.Note)
 	}
 	return dst
 }
@@ -157,12 +165,15 @@ func decodeLine(key, body []byte) (Line, error) {
 	}
 	l.Revenue, l.Currency = p.revenue.unpack(&d)
 	l.Commission, l.CommissionCurrency = p.commission.unpack(&d)
-	if l.Kind, l.Time = Kind(d.Uvarint("kind")), d.Time("time"); l.Kind > KindReview {
+	if l.Kind, l.Time = Kind(d.Uvarint("kind")), d.Time("time"); l.Kind > KindDeduction {
 		d.Fail("kind")
 	}
 	l.Order = Order{
 		ClickID: d.String("click id"), TxID: d.String("transaction"), Number: d.String("order number"), Coupon: d.String("coupon"),
 		Link: d.String("link"), Rate: d.String("rate"),
+	}
+	if l.Kind >= KindBonus {
+		l.Note = d.String("note")
 	}
 	if err := d.Done(); err != nil {
 		return l, fmt.Errorf("decode line %q of a statement: %w", key, err)

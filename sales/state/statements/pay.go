@@ -23,6 +23,8 @@ type Payment struct {
 	By        string            `json:"by"`
 	At        time.Time         `json:"at"`
 	Reference string            `json:"reference"` // free text, such as the number of a bank transfer
+	// Covered is the part of the statement that transfers had paid before. The lines add up to Amount + Covered.
+	Covered map[string]string `json:"covered,omitempty"`
 
 	// These fields are set if the payment was part of a [Payout].
 	Payout     string    `json:"payout,omitempty"`
@@ -125,7 +127,7 @@ func DecodePay(d *record.Decoder) (Pay, error) {
 // paid, has no lines, has other payable amounts, or belongs to a partner in a pending payout.
 func (c Pay) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result, error) {
 	v, partners := viewOf(tx.Bolt), slices.Sorted(maps.Keys(c.Payable))
-	payable := make([]Money, len(partners))
+	totals := make([]Totals, len(partners))
 	for i, partner := range partners {
 		st, err := v.statement(partner, c.Month, at.Time)
 		if err != nil {
@@ -134,15 +136,19 @@ func (c Pay) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result
 		if refusal := c.check(&st); refusal != nil {
 			return module.Result{Refusal: refusal}, nil
 		}
-		payable[i] = st.Payable
+		totals[i] = st.Totals
 	}
 	for i, partner := range partners {
-		paid := payable[i]
+		paid, covered := totals[i].Payable, totals[i].Paid
 		maps.DeleteFunc(paid, func(_ string, amount money.Decimal) bool { return amount.IsNegative() })
 		payment := Payment{Amount: paid.Strings(), By: c.By, At: at.Time, Reference: c.Reference}
+		if len(covered) > 0 {
+			payment.Covered = covered.Strings()
+		}
 		if err := v.freeze(tx, partner, c.Month, payment, func(_ []byte, p *packedLine) bool {
-			_, covered := paid[string(p.commission.currency[:])]
-			return covered && heldFor(p.hold, p.due, at.Time) == NotHeld
+			_, isPaid := paid[string(p.commission.currency[:])]
+			_, isCovered := covered[string(p.commission.currency[:])]
+			return (isPaid || isCovered) && heldFor(p.hold, p.due, at.Time) == NotHeld
 		}); err != nil {
 			return module.Result{}, err
 		}
@@ -230,6 +236,13 @@ func (c Reopen) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Res
 	}
 	if st.Payment == nil {
 		return module.Result{Refusal: conflict(c.Partner, c.Month, "is not marked as paid")}, nil
+	}
+	transfers, err := v.transfers(c.Partner)
+	if err != nil {
+		return module.Result{}, err
+	}
+	if slices.ContainsFunc(transfers, func(t Transfer) bool { return t.Returned && t.Payout == st.Payment.Payout }) {
+		return module.Result{Refusal: conflict(c.Partner, c.Month, "was paid by the payout %s, whose returned transfer is owed again already", st.Payment.Payout)}, nil
 	}
 	st.Payment.ReopenedBy, st.Payment.ReopenedAt = c.By, at.Time
 	reopened := append(st.Reopened[max(len(st.Reopened)+1-maxReopened, 0):], *st.Payment)

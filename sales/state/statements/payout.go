@@ -12,7 +12,6 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"turnout/internal/money"
 	"turnout/internal/record"
 	"turnout/raftstore/module"
 )
@@ -22,6 +21,8 @@ import (
 type Payout struct {
 	PayoutHeader
 	Items []PayoutItem `json:"items"` // sorted by partner
+	// ByAmount means that the payout reserves no lines, and is paid by transfers. It needs [module.LevelAccounts].
+	ByAmount bool `json:"by_amount,omitempty"`
 }
 
 // A PayoutHeader is the part of a [Payout] that doesn't depend on its partners.
@@ -34,6 +35,7 @@ type PayoutHeader struct {
 	ClosedBy  string    `json:"closed_by,omitempty"`
 	ClosedAt  time.Time `json:"closed_at,omitzero"`
 	Reference string    `json:"reference,omitempty"`
+	Through   string    `json:"through,omitempty"` // the cut-off date, such as 2026-11-30
 }
 
 // The values of [PayoutHeader.Status].
@@ -51,17 +53,12 @@ type PayoutItem struct {
 	// had replaced others since the partner's previous payment.
 	DetailsAt      time.Time `json:"details_at,omitzero"`
 	DetailsChanged bool      `json:"details_changed,omitempty"`
+	Returned       []string  `json:"returned,omitempty"` // the currencies whose transfers came back
 
 	Lines []LineID `json:"-"` // set only in a [CreatePayout]
 }
 
-func (it *PayoutItem) money() Money {
-	m := Money{}
-	for currency, text := range it.Amount {
-		m[currency], _ = money.ParseDecimal(text)
-	}
-	return m
-}
+func (it *PayoutItem) money() Money { return parseMoney(it.Amount) }
 
 // Total adds up the items of p.
 func (p *Payout) Total() (total Money) {
@@ -72,15 +69,14 @@ func (p *Payout) Total() (total Money) {
 }
 
 // PayoutKind identifies the export and the cancellation of a payout in the history, under its ID. Marking it as paid
-// is recorded as the payments of its statements.
+// is recorded as its transfers.
 const PayoutKind = "payout"
 
 func (p *Payout) record(tx *module.Tx) error {
 	return tx.Record(PayoutKind, p.ID, nil, map[string]any{"service": p.Service, "status": p.Status, "amount": p.Total().Strings()})
 }
 
-// MaxPayoutLines is the number of unpaid lines that the partners of a payout may have together. A payout is marked as
-// paid by one command.
+// MaxPayoutLines is the number of unpaid lines that the partners of a payout may have together, if it reserves lines.
 const MaxPayoutLines = maxPayLines
 
 var (
@@ -96,9 +92,16 @@ func refusePayout(format string, args ...any) (module.Result, error) {
 
 func payoutKey(id string) []byte { return partnerKey(keyPayout, id) }
 
-// CreatePayout is the command that stores a pending payout, and reserves its lines. It names the lines, so that sales
-// that arrive meanwhile can't make it fail.
+// CreatePayout is the command that stores a pending payout.
 type CreatePayout struct{ Payout }
+
+// Level returns the command level that c needs.
+func (c CreatePayout) Level() uint64 {
+	if c.ByAmount || c.Through != "" {
+		return module.LevelAccounts
+	}
+	return module.LevelCredit
+}
 
 // AppendBody implements [module.Command].
 func (c CreatePayout) AppendBody(dst []byte) []byte {
@@ -122,25 +125,18 @@ func DecodeCreatePayout(d *record.Decoder) (c CreatePayout, err error) {
 }
 
 // Apply stores the payout. It refuses with [ErrPayoutState] if a partner is in another pending payout, or if one of the
-// lines has been paid.
+// amounts is no longer payable.
 func (c CreatePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (module.Result, error) {
 	v := viewOf(tx.Bolt)
 	if v.Get(payoutKey(c.ID)) != nil {
 		return refusePayout("the payout %s exists already", c.ID)
 	}
 	for _, it := range c.Items {
-		lines, found := slices.Sorted(slices.Values(it.Lines)), 0
-		_, total, err := v.sumOpenLines(it.Partner, func(key []byte, _ *packedLine) bool {
-			selected := hasLine(lines, key)
-			if selected {
-				found++
-			}
-			return selected
-		})
+		payable, err := v.isPayable(&it, c.ByAmount, at.Time)
 		if err != nil {
 			return module.Result{}, err
 		}
-		if v.Get(partnerKey(keyReserved, it.Partner)) != nil || found != len(lines) || !total.Equal(it.money()) {
+		if v.Get(partnerKey(keyReserved, it.Partner)) != nil || !payable {
 			return refusePayout("%s has just been paid, or included in another payout", it.Partner)
 		}
 	}
@@ -154,6 +150,32 @@ func (c CreatePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (modu
 		return module.Result{}, err
 	}
 	return module.Result{Index: at.Index}, v.putJSON(tx, payoutKey(c.ID), c.Payout)
+}
+
+// isPayable reports whether the amounts of an item are still owed. Unless byAmount is set, its lines must be unpaid too.
+func (v view) isPayable(it *PayoutItem, byAmount bool, now time.Time) (bool, error) {
+	if byAmount {
+		b, err := v.books(it.Partner, 0, now)
+		if err != nil {
+			return false, err
+		}
+		payable := b.owed().Payable
+		for currency, amount := range it.money() {
+			if amount.GreaterThan(payable[currency]) {
+				return false, nil
+			}
+		}
+		return true, nil
+	}
+	lines, found := slices.Sorted(slices.Values(it.Lines)), 0
+	_, total, err := v.sumOpenLines(it.Partner, func(key []byte, _ *packedLine) bool {
+		selected := hasLine(lines, key)
+		if selected {
+			found++
+		}
+		return selected
+	})
+	return found == len(lines) && total.Equal(it.money()) && !v.has(partnerKey(keyTransfer, it.Partner)), err
 }
 
 // ClosePayout is the command that marks a pending payout as paid, or cancels it. Repeating it changes nothing.
@@ -198,7 +220,7 @@ func (c ClosePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (modul
 	p.Reference = c.Reference
 	for _, it := range p.Items {
 		if p.Status == PayoutPaid {
-			if err := v.payReserved(tx, it.Partner, p); err != nil {
+			if err := v.payItem(tx, &it, p); err != nil {
 				return module.Result{}, err
 			}
 		}
@@ -212,6 +234,22 @@ func (c ClosePayout) Apply(_ *Statements, tx *module.Tx, at module.Stamp) (modul
 		}
 	}
 	return module.Result{Index: at.Index}, v.putJSON(tx, payoutKey(p.ID), p)
+}
+
+// payItem records that an item of p was paid.
+func (v view) payItem(tx *module.Tx, it *PayoutItem, p *Payout) error {
+	if !p.ByAmount {
+		return v.payReserved(tx, it.Partner, p)
+	}
+	for _, currency := range slices.Sorted(maps.Keys(it.Amount)) {
+		if err := v.addTransfer(tx, it.Partner, Transfer{
+			Amount: it.Amount[currency], Currency: currency, Date: p.ClosedAt, Reference: p.Reference,
+			By: p.ClosedBy, At: p.ClosedAt, Payout: p.ID, ExportedAt: p.CreatedAt,
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // payReserved marks the statements that have reserved lines of the partner as paid. The money has been sent, so a line

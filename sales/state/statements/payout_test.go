@@ -33,6 +33,7 @@ func applyEncoded[C interface {
 // Sales in three months and two currencies are added, changed and held before and after each export.
 func TestPayoutPaysExactlyWhatWasExported(t *testing.T) {
 	log, rnd := moduletest.New(t, Bucket), rand.New(rand.NewPCG(1, 2))
+	log.InUse = module.LevelCredit
 	s := New(log)
 	want := func(what string, got, want error) {
 		t.Helper()
@@ -57,11 +58,11 @@ func TestPayoutPaysExactlyWhatWasExported(t *testing.T) {
 	}
 	for round := range 12 {
 		changeSales()
-		balances, err := s.Balances(log.Now())
+		balances, err := s.Balances(log.Now(), time.Time{})
 		want("balances", err, nil)
 		currency := []string{"USD", "EUR"}[round%2]
 		amount := Money{currency: balances[0].Payable[currency]}
-		create := CreatePayout{Payout{PayoutHeader{ID: fmt.Sprint(round)}, []PayoutItem{{Partner: "mia", Amount: amount.Strings(), Lines: balances[0].Lines[currency]}}}}
+		create := CreatePayout{Payout{PayoutHeader: PayoutHeader{ID: fmt.Sprint(round)}, Items: []PayoutItem{{Partner: "mia", Amount: amount.Strings(), Lines: balances[0].Lines[currency]}}}}
 		duplicate := create
 		duplicate.ID = "duplicate"
 		changeSales()
@@ -128,7 +129,7 @@ func TestRestoreWarnsOfStatementsAheadOfTheCalendar(t *testing.T) {
 			}
 			return module.Result{}, err
 		})
-		balances, err := New(log).Balances(now)
+		balances, err := New(log).Balances(now, time.Time{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,11 @@ type Statement struct {
 	Reopened []Payment // the payments that were taken back, oldest first
 	// Unpaid lists the partner's earlier months that have lines and are not paid.
 	Unpaid []Month
-	// Owed covers all months. It is set only by [Statements.StatementsOf] and [Statements.Statement].
+	// Opening and Closing are the partner's balance, including what is held, before and after the month.
+	Opening, Closing Money
+	// Transfers lists the money that was sent or came back in the month, whichever lines it paid.
+	Transfers []Transfer
+	// Owed covers all months.
 	Owed Owed
 	// Restore is not nil if the statement may have been paid, and a restore has forgotten that.
 	Restore *Restore
@@ -30,18 +34,32 @@ type Statement struct {
 	PendingPayout string
 }
 
-func (v view) statement(partner string, m Month, now time.Time) (st Statement, err error) {
-	st = Statement{Partner: partner, Month: m}
-	if err := v.getJSON(monthKey(keyPayment, partner, m), &st.Payment); err != nil {
-		return st, err
+func (v view) statement(partner string, m Month, now time.Time) (Statement, error) {
+	b, err := v.books(partner, m, now)
+	if err != nil {
+		return Statement{}, err
+	}
+	return v.statementIn(&b, partner, m)
+}
+
+// statementIn returns the statement for month m, whose totals b must have.
+func (v view) statementIn(b *books, partner string, m Month) (st Statement, err error) {
+	st = Statement{Partner: partner, Month: m, Totals: *b.totals[m], Owed: b.owed()}
+	if p, paid := b.payments[m]; paid {
+		st.Payment = &p
 	}
 	if err := v.getJSON(monthKey(keyReopened, partner, m), &st.Reopened); err != nil {
 		return st, err
 	}
-	st.Unpaid = slices.DeleteFunc(v.months(partner), func(other Month) bool { return other >= m || v.isPaid(partner, other) })
-	if st.Totals, err = v.totals(partner, m, now); err != nil {
+	st.Unpaid = slices.DeleteFunc(slices.Clone(st.Owed.Months), func(other Month) bool { return other >= m })
+	if st.Owed.LastSent, err = v.lastSent(partner); err != nil {
 		return st, err
 	}
+	c, err := v.calendar()
+	if err != nil {
+		return st, err
+	}
+	b.setBalances(&st, c)
 	if st.Payment == nil {
 		reserved, err := v.reservation(partner)
 		if err != nil {
@@ -61,40 +79,23 @@ type Owed struct {
 	LastSent time.Time
 }
 
-// owed adds up the partner's open statements. known is a statement whose totals need not be calculated again.
-func (v view) owed(known *Statement, now time.Time) (o Owed, err error) {
-	for _, m := range v.months(known.Partner) {
-		if v.isPaid(known.Partner, m) {
-			continue
-		}
-		t := known.Totals
-		if m != known.Month {
-			if t, err = v.totals(known.Partner, m, now); err != nil {
-				return o, err
-			}
-		}
-		o.Add(&t)
-		o.Months = append(o.Months, m)
-	}
-	o.LastSent, err = v.lastSent(known.Partner)
-	return o, err
-}
-
-// partners returns the names of the partners that have ever had a line.
+// partners returns the names of the partners that have ever had a line or a transfer.
 func (v view) partners() map[string]bool {
 	names, c := map[string]bool{}, v.Cursor()
-	for k, _ := c.Seek([]byte{keyLine}); k != nil && k[0] == keyLine; {
-		name, _, _ := bytes.Cut(k, []byte{0})
-		names[string(name[1:])] = true
-		k, _ = c.Seek(append(bytes.Clone(name), 1))
+	for _, kind := range []byte{keyLine, keyTransfer} {
+		for k, _ := c.Seek([]byte{kind}); k != nil && k[0] == kind; {
+			name, _, _ := bytes.Cut(k, []byte{0})
+			names[string(name[1:])] = true
+			k, _ = c.Seek(append(bytes.Clone(name), 1))
+		}
 	}
 	return names
 }
 
-// HasStatements reports whether the named partner, which may have been deleted, has ever had a line.
+// HasStatements reports whether the named partner, which may have been deleted, has ever had a line or a transfer.
 func (s *Statements) HasStatements(partner string) (found bool, err error) {
 	err = s.log.View(func(tx *bbolt.Tx) error {
-		found = viewOf(tx).has(partnerKey(keyLine, partner))
+		found = viewOf(tx).has(partnerKey(keyLine, partner)) || viewOf(tx).has(partnerKey(keyTransfer, partner))
 		return nil
 	})
 	return found, err
@@ -115,10 +116,8 @@ func (s *Statements) StatementsOf(m Month, now time.Time, always []string) (list
 			if err != nil {
 				return err
 			}
-			if st.Owed, err = v.owed(&st, now); err != nil {
-				return err
-			}
-			if st.Lines > 0 || st.Payment != nil || len(st.Owed.Months) > 0 || slices.Contains(always, name) {
+			isOwed := len(st.Owed.Months) > 0 || len(st.Owed.Payable) > 0
+			if st.Lines > 0 || st.Payment != nil || len(st.Transfers) > 0 || isOwed || slices.Contains(always, name) {
 				list = append(list, st)
 			}
 		}
@@ -127,13 +126,33 @@ func (s *Statements) StatementsOf(m Month, now time.Time, always []string) (list
 	return list, err
 }
 
-// StatementHistory returns a partner's statements that have lines, newest first, as they are at the
+// StatementHistory returns a partner's statements that have lines or transfers, newest first, as they are at the
 // given time.
 func (s *Statements) StatementHistory(partner string, now time.Time) (list []Statement, err error) {
 	err = s.log.View(func(tx *bbolt.Tx) error {
 		v := viewOf(tx)
-		for _, m := range slices.Backward(v.months(partner)) {
-			st, err := v.statement(partner, m, now)
+		b, err := v.books(partner, 0, now)
+		if err != nil {
+			return err
+		}
+		c, err := v.calendar()
+		if err != nil {
+			return err
+		}
+		months := slices.Clone(b.months)
+		for _, t := range b.transfers {
+			months = append(months, c.monthOf(t.Date))
+		}
+		slices.Sort(months)
+		for _, m := range slices.Backward(slices.Compact(months)) {
+			if b.totals[m] == nil || v.isPaid(partner, m) {
+				t, err := v.totals(partner, m, now)
+				if err != nil {
+					return err
+				}
+				b.totals[m] = &t
+			}
+			st, err := v.statementIn(&b, partner, m)
 			if err != nil {
 				return err
 			}
@@ -170,9 +189,6 @@ func (s *Statements) Statement(q Query) (st Statement, page Page, err error) {
 	err = s.log.View(func(tx *bbolt.Tx) (err error) {
 		if page, err = viewOf(tx).page(q); err == nil {
 			st, err = viewOf(tx).statement(q.Partner, q.Month, q.Now)
-		}
-		if err == nil {
-			st.Owed, err = viewOf(tx).owed(&st, q.Now)
 		}
 		return err
 	})
@@ -217,5 +233,8 @@ func (v view) page(q Query) (page Page, err error) {
 		page.Lines = append(page.Lines, l)
 		return true, err
 	})
-	return page, err
+	if err != nil || page.Paid {
+		return page, err
+	}
+	return page, v.markCovered(q, page.Lines)
 }

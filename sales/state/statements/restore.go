@@ -25,16 +25,20 @@ func afterRestore(tx *module.Tx, r module.Restore) error {
 
 // restoreOf returns the latest restore if it may have forgotten a payment of st, and otherwise nil.
 func (v view) restoreOf(st *Statement) (r *Restore, err error) {
-	if st.Payment != nil || st.Lines == 0 {
+	if st.Payment != nil || len(st.Payable)+len(st.Held) == 0 {
 		return nil, nil
 	}
 	return v.restoreSince(st.Partner, st.Month)
 }
 
 // restoreSince returns the latest restore if the partner's statement for m could have had lines by then, and otherwise
-// nil. A month that hadn't begun could have had lines if the months before it were paid early, as payouts do.
+// nil. A month that hadn't begun could have had lines if the months before it were paid early, and a transfer
+// since the restore shows that someone has checked the balance.
 func (v view) restoreSince(partner string, m Month) (r *Restore, err error) {
 	if err := v.getJSON(keyRestore, &r); r == nil || err != nil {
+		return nil, err
+	}
+	if checked, err := v.hasTransferSince(partner, r.RestoredAt); checked || err != nil {
 		return nil, err
 	}
 	c, err := v.calendar()

@@ -13,7 +13,10 @@
 //  3. A paid statement has only the lines that were paid, and nothing changes it except [Reopen]. A
 //     line that belongs in a paid month goes to the next month that is open.
 //  4. A partner is in at most one pending [Payout], and can't be paid in another way meanwhile. Marking
-//     the payout as paid pays exactly the lines that it has reserved.
+//     the payout as paid records exactly its amounts, as a [Transfer] each, and moves no line. A payout
+//     from before [module.LevelAccounts] pays the lines that it has reserved instead.
+//  5. In each currency, what is payable equals the lines that aren't held, minus the payments of
+//     statements and the transfers.
 //
 // Together, they ensure that no commission is lost or paid twice.
 package statements
@@ -41,6 +44,7 @@ const (
 	keyReopened = 'r' // month → list of the Payments that were taken back
 	keyTerms    = 't' // time → the partner's terms until that time; empty if there were none
 	keyReserved = 'x' // nothing → the partner's lines in a pending payout
+	keyTransfer = 'm' // number → Transfer
 	keyPayout   = 'o' // nothing, and an ID in place of the partner → Payout
 )
 
@@ -51,6 +55,8 @@ func partnerKey(kind byte, partner string) []byte {
 func monthKey(kind byte, partner string, m Month) []byte {
 	return binary.BigEndian.AppendUint32(partnerKey(kind, partner), uint32(m))
 }
+
+func monthIn(fields []byte) Month { return Month(binary.BigEndian.Uint32(fields)) }
 
 // A Month is a calendar month, as the number of months since the year 0.
 type Month uint32
@@ -102,7 +108,7 @@ func (v view) firstOpen(partner string, m Month) Month {
 func (v view) months(partner string) (months []Month) {
 	prefix, c := partnerKey(keyLine, partner), v.Cursor()
 	for k, _ := c.Seek(prefix); bytes.HasPrefix(k, prefix); {
-		m := Month(binary.BigEndian.Uint32(k[len(prefix):]))
+		m := monthIn(k[len(prefix):])
 		months = append(months, m)
 		k, _ = c.Seek(monthKey(keyLine, partner, m+1))
 	}
@@ -123,6 +129,8 @@ func Check(key, body []byte) (err error) {
 		_, err = decodeLine(key, body)
 	case kind == keyPayment && n == 4:
 		err = decodeJSON(body, new(Payment))
+	case kind == keyTransfer && n == 4:
+		err = decodeJSON(body, new(Transfer))
 	case kind == keyReopened && n == 4:
 		err = decodeJSON(body, new([]Payment))
 	case kind == keyTerms && n == 8:

@@ -1,10 +1,12 @@
 package statements
 
 import (
+	"maps"
 	"math/big"
 	"time"
 
 	"turnout/internal/money"
+	"turnout/sales/state/commission"
 )
 
 // Money holds amounts by currency.
@@ -19,6 +21,35 @@ func (m Money) Add(other Money) Money {
 		m[currency] = m[currency].Add(amount)
 	}
 	return m
+}
+
+// Sub is like Add, but subtracts.
+func (m Money) Sub(other Money) Money {
+	if m == nil {
+		m = Money{}
+	}
+	for currency, amount := range other {
+		m[currency] = m[currency].Sub(amount)
+	}
+	return m
+}
+
+func (m Money) dropZeros() {
+	maps.DeleteFunc(m, func(_ string, amount money.Decimal) bool { return amount.IsZero() })
+}
+
+// parseMoney is the inverse of [Money.Strings].
+func parseMoney(texts map[string]string) Money {
+	m := Money{}
+	for currency, text := range texts {
+		m[currency], _ = money.ParseDecimal(text)
+	}
+	return m
+}
+
+// inMinorUnits returns amount with at least the decimals of its currency.
+func inMinorUnits(amount money.Decimal, currency string) money.Decimal {
+	return amount.Round(int32(max(commission.MinorDigits(currency), money.Scale(amount))))
 }
 
 // Equal reports whether m and other have the same amounts. A missing currency equals zero.
