@@ -2969,7 +2969,8 @@ paths:
               additionalProperties: false
               required: [service]
               properties:
-                service: {type: string, enum: [paypal, wise]}
+                service: {type: string, enum: [paypal, wise, bank]}
+                through: {type: string, description: 'The cut-off date, such as 2026-11-30. What was earned later stays owed'}
                 minimum: {$ref: '#/components/schemas/Amounts'}
       responses:
         '200': {$ref: '#/components/responses/Payout'}
@@ -3016,8 +3017,8 @@ paths:
       operationId: payPayout
       summary: Mark a payout as paid
       description: |
-        Scope `manage`. Freezes the statements that have the payout's lines. Their other lines move to the partner's next
-        open statement. Repeating the call changes nothing. The response is 409 `statement-state` if the payout was canceled.
+        Scope `manage`. Records each exported amount as a payment in its partner's account.
+        Repeating the call changes nothing. The response is 409 `statement-state` if the payout was canceled.
       parameters:
         - {name: id, in: path, required: true, schema: {type: string}}
       requestBody:
@@ -3040,6 +3041,82 @@ paths:
         - {name: id, in: path, required: true, schema: {type: string}}
       responses:
         '200': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/payouts/{id}/return:
+    post:
+      tags: [clicks]
+      operationId: returnTransfer
+      summary: Record that one transfer of a paid payout came back
+      description: Scope `manage`. Only that amount is owed again. Repeating the call changes nothing.
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {partner: mia, currency: EUR}
+            schema:
+              type: object
+              additionalProperties: false
+              required: [partner, currency]
+              properties:
+                partner: {type: string}
+                currency: {type: string}
+                reference: {type: string, maxLength: 200}
+      responses:
+        '200': {$ref: '#/components/responses/Payout'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/statements/{partner}/payments:
+    post:
+      tags: [clicks]
+      operationId: recordPayment
+      summary: Record a payment of any amount
+      description: Scope `manage`. A difference to what was owed stays in the balance. The response is the current statement.
+      parameters:
+        - {name: partner, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {amount: '110.00', currency: USD, reference: transfer 4711}
+            schema:
+              type: object
+              additionalProperties: false
+              required: [amount, currency]
+              properties:
+                amount: {type: string, description: Negative for money that came back}
+                currency: {type: string}
+                date: {type: string, description: 'The day on which it was sent, such as 2026-12-01; today by default'}
+                reference: {type: string, maxLength: 200}
+      responses:
+        '200': {$ref: '#/components/responses/Statement'}
+        default: {$ref: '#/components/responses/Problem'}
+
+  /v1/statements/{partner}/adjustments:
+    post:
+      tags: [clicks]
+      operationId: adjustAccount
+      summary: Add a bonus or a deduction
+      description: Scope `manage`. It is a line that is payable at once. The response is the current statement.
+      parameters:
+        - {name: partner, in: path, required: true, schema: {type: string}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            example: {amount: '50.00', currency: USD, note: Fee for the December post}
+            schema:
+              type: object
+              additionalProperties: false
+              required: [amount, currency, note]
+              properties:
+                amount: {type: string, description: Negative for a deduction}
+                currency: {type: string}
+                note: {type: string, maxLength: 200, description: The partner sees it}
+      responses:
+        '200': {$ref: '#/components/responses/Statement'}
         default: {$ref: '#/components/responses/Problem'}
 
   /v1/stores:
@@ -4400,7 +4477,8 @@ components:
       required: [service, partners, total]
       properties:
         id: {type: string}
-        service: {type: string, enum: [paypal, wise]}
+        service: {type: string, enum: [paypal, wise, bank]}
+        through: {type: string, description: 'The cut-off date, such as 2026-11-30. What was earned later stays owed'}
         status: {type: string, enum: [pending, paid, canceled]}
         created_by: {type: string}
         created_at: {type: string, format: date-time}
@@ -4420,6 +4498,8 @@ components:
               partner: {type: string}
               payee: {description: null if the exported details have since been changed or deleted, oneOf: [{$ref: '#/components/schemas/Payee'}, {type: 'null'}]}
               amount: {$ref: '#/components/schemas/Amounts'}
+              returned: {type: array, items: {type: string}, description: The currencies whose transfers came back}
+        warnings: {type: array, items: {type: string}, description: Transfers that the service may refuse. Only `POST /v1/payouts` lists them}
         left_out:
           type: array
           description: Amounts that stay owed. Only `POST /v1/payouts` lists them
@@ -4432,7 +4512,7 @@ components:
               name: {type: string}
               amount: {type: string}
               currency: {type: string}
-              reason: {type: string, enum: [held, pending_payout, deleted, no_details, other_method, unsafe_address, negative, currency, below_minimum, decimals, above_maximum, too_many_lines, full]}
+              reason: {type: string, enum: [held, pending_payout, deleted, no_details, other_method, unsafe_address, negative, currency, below_minimum, after_cutoff, decimals, above_maximum, too_many_lines, full]}
               detail: {type: string, description: The reason in words}
     Payment:
       type: object
@@ -4445,6 +4525,7 @@ components:
         reference: {type: string}
         payout: {type: string, description: 'The ID of the payout, if it was part of one. `amount` is negative if it was deducted from other months'}
         exported_at: {type: string, format: date-time, description: When that payout was created}
+        covered: {$ref: '#/components/schemas/Amounts', description: The part of the statement that other payments had paid before}
         reopened_by: {type: string}
         reopened_at: {type: string, format: date-time}
     Statement:
@@ -4456,6 +4537,25 @@ components:
         month: {type: string}
         status: {type: string, enum: [open, paid]}
         total: {$ref: '#/components/schemas/StatementTotals'}
+        opening_balance: {$ref: '#/components/schemas/Amounts', description: 'What was earned before the month, including what is held, minus what was paid'}
+        closing_balance: {$ref: '#/components/schemas/Amounts', description: '`opening_balance` plus `total.commission`, minus `payments`'}
+        payments:
+          type: array
+          description: The money that was sent or came back in the month, whichever lines it paid
+          items:
+            type: object
+            additionalProperties: false
+            required: [amount, currency, date, reference, by, at]
+            properties:
+              amount: {type: string, description: Negative if the money came back}
+              currency: {type: string}
+              date: {type: string, format: date-time}
+              reference: {type: string}
+              by: {type: string, description: Who recorded it; empty for a partner's token}
+              at: {type: string, format: date-time, description: When it was recorded}
+              payout: {type: string}
+              exported_at: {type: string, format: date-time}
+              returned: {type: boolean, description: True if it takes back a transfer of the payout}
         payment: {oneOf: [{$ref: '#/components/schemas/Payment'}, {type: 'null'}]}
         reopened: {type: array, items: {$ref: '#/components/schemas/Payment'}, description: 'The last 100 payments that were taken back, oldest first'}
         unpaid_months: {type: array, items: {type: string}, description: Earlier months that have lines and are not paid. They are not part of `total`}
@@ -4474,7 +4574,8 @@ components:
             required: [time, kind, click_id, txid, link, order_number, coupon, revenue, currency, rate, commission, commission_currency, status, held_for, held_until]
             properties:
               time: {type: string, format: date-time}
-              kind: {type: string, enum: [sale, renewal, refund, correction, review]}
+              kind: {type: string, enum: [sale, renewal, refund, correction, review, bonus, deduction]}
+              note: {type: string, description: The note of a bonus or deduction}
               click_id: {type: string}
               txid: {type: string}
               link: {type: string, description: Its name at the time of the sale; empty if there was no link}
@@ -4580,7 +4681,7 @@ components:
         by: {type: string, description: Name or ID of the token; `admin on a` for an admin token of node a; the person's name and account after single sign-on}
         address: {type: string, description: Where the call came from; only shown to `admin`}
         how: {type: string, enum: [call, import, console, bulk]}
-        what: {type: string, enum: [link, links, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, payout, backup], description: '`sale` is a conversion that was added or corrected by hand, `payment` without `after` a reopening, and `backup` a download'}
+        what: {type: string, enum: [link, links, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, payout, account, backup], description: '`sale` is a conversion that was added or corrected by hand, `payment` without `after` a reopening, and `backup` a download'}
         name: {type: string, description: 'Name of the domain, token, partner, store, mapping or backup; the source of costs or earnings; the order of a credit, review or sale; or the partner of a payment'}
         count: {type: integer, minimum: 0, description: How many things changed}
         created: {type: integer, minimum: 0, description: 'Links, costs, earnings or conversions'}

@@ -32,7 +32,7 @@ var consoleAccess = map[string]string{
 		getMapping putMapping deleteMapping listTokens createToken deleteToken importConversions importCosts importEarnings
 		addConversion correctConversion reviewConversion creditConversion payStatements payStatement reopenStatement listStores
 		getStore listStoreEvents creditOrder retryPostback
-		listPayouts createPayout getPayout getPayoutFile payPayout cancelPayout`,
+		listPayouts createPayout getPayout getPayoutFile payPayout cancelPayout returnTransfer recordPayment adjustAccount`,
 }
 
 // partnerAccess lists the operations that a partner may use on the partner page, apart from those that anyone may.

@@ -116,6 +116,7 @@ var linkChanges = []string{"link", "links", "settings", "domain"}
 // salesChanges lists the kinds of changes that the scope manage can see and undo.
 var salesChanges = []string{
 	partners.HistoryKind, mappings.Kind, costs.HistoryKind, costs.EarningsHistoryKind, statements.PaymentKind, statements.PayoutKind,
+	statements.AccountKind,
 	conversions.HistoryKind, conversions.CreditKind, conversions.ReviewKind, conversions.SaleKind,
 }
 
@@ -165,6 +166,7 @@ var insteadOfUndo = map[string]string{
 	conversions.ReviewKind: "review the sale again, or credit it to a partner, instead",
 	conversions.SaleKind:   "correct the sale instead, or reject it if it shouldn't have been added",
 	statements.PaymentKind: "reopen the statement, or mark it as paid again, instead",
+	statements.AccountKind: "record the opposite amount instead",
 	statements.PayoutKind:  "cancel the payout, or create another one, instead",
 	raftstore.DownloadKind: "if the file is in the wrong hands, replace the tokens and rotate the click key",
 }

@@ -206,5 +206,29 @@ func (a *API) Routes() []route.Route {
 		Runs:       route.OnLeader,
 		ViaReplica: true,
 		Handle:     a.cancelPayout,
+	}, {
+		Pattern:    "POST /v1/payouts/{id}/return",
+		Needs:      route.Manage,
+		Reach:      route.PublicConsole,
+		Runs:       route.OnLeader,
+		ViaReplica: true,
+		Body:       route.JSON(route.MiB),
+		Handle:     a.returnTransfer,
+	}, {
+		Pattern:    "POST /v1/statements/{partner}/payments",
+		Needs:      route.Manage,
+		Reach:      route.PublicConsole,
+		Runs:       route.OnLeader,
+		ViaReplica: true,
+		Body:       route.JSON(route.MiB),
+		Handle:     a.recordPayment,
+	}, {
+		Pattern:    "POST /v1/statements/{partner}/adjustments",
+		Needs:      route.Manage,
+		Reach:      route.PublicConsole,
+		Runs:       route.OnLeader,
+		ViaReplica: true,
+		Body:       route.JSON(route.MiB),
+		Handle:     a.adjustAccount,
 	}}
 }

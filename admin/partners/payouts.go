@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 
 	"turnout/admin/route"
 	"turnout/admin/sales"
@@ -78,8 +79,20 @@ func (a *API) planPayout(w *route.Response, r *route.Request) (plan payoutfile.P
 	if err := sales.AwaitLedger(r, a.Conversions); err != nil {
 		return plan, err
 	}
-	balances, err := a.Statements.Balances(a.Router.Now())
-	return service.Plan(balances, a.payees(), minimum), err
+	var cutoff time.Time
+	if in.Through != "" {
+		day, err := a.parseDay("through", in.Through)
+		if err != nil {
+			return plan, err
+		}
+		cutoff = day.AddDate(0, 0, 1)
+	}
+	byAmount := a.Statements.PaysByAmount()
+	balances, err := a.Statements.Balances(a.Router.Now(), cutoff)
+	plan = service.Plan(balances, a.payees(), minimum)
+	plan.Through = in.Through
+	plan.ByAmount = byAmount || in.Service == payoutfile.Bank // An older member can't write the bank's list.
+	return plan, err
 }
 
 func (a *API) createPayout(w *route.Response, r *route.Request) error {
@@ -109,6 +122,7 @@ func (a *API) createPayout(w *route.Response, r *route.Request) error {
 	}
 	out := payoutfile.Describe(&plan.Payout, a.payees())
 	out.LeftOut, out.Restore = plan.LeftOut, plan.Restore
+	out.Warnings = plan.Warnings
 	return w.JSON(status, out)
 }
 

@@ -20,6 +20,7 @@ import (
 	"turnout/api"
 	"turnout/internal/iso4217"
 	"turnout/internal/money"
+	"turnout/raftstore/module"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/statements"
@@ -37,7 +38,10 @@ type Statements interface {
 	PayStatements(ctx context.Context, c statements.Pay) (index uint64, err error)
 	ReopenStatement(ctx context.Context, c statements.Reopen) (index uint64, err error)
 
-	Balances(now time.Time) ([]statements.Balance, error)
+	ChangeAccount(ctx context.Context, c module.Command) (index uint64, err error)
+
+	PaysByAmount() bool
+	Balances(now, cutoff time.Time) ([]statements.Balance, error)
 	Payouts() ([]statements.Payout, error)
 	Payout(id string) (statements.Payout, *statements.Restore, error)
 	CreatePayout(ctx context.Context, c statements.CreatePayout) (index uint64, err error)
@@ -206,7 +210,7 @@ func (a *API) getStatement(w *route.Response, r *route.Request) error {
 // hideOthersClicks replaces the IDs of clicks that were not on the partner's links, if the caller is the partner.
 func hideOthersClicks(caller route.Caller, lines []statements.Line) {
 	for i := range lines {
-		if l := &lines[i]; l.Link == "" && caller.Partner() != "" {
+		if l := &lines[i]; l.Link == "" && l.Kind < statements.KindBonus && caller.Partner() != "" {
 			l.ClickID = conversions.HideClickID(l.ClickID, l.TxID)
 		}
 	}

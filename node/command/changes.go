@@ -60,6 +60,7 @@ func formatChange(c *api.Change) string {
 
 // A decision holds the fields that the history has for decisions about money.
 type decision struct {
+	Entry                                       string
 	Partner, Decision, Status, Month, Reference string
 	PreviousPartner                             string          `json:"previous_partner"`
 	Amount                                      json.RawMessage // a text, or amounts by currency
@@ -96,6 +97,8 @@ func formatObject(o api.ChangedObject) string {
 		return fmt.Sprintf("statement %s of %s: reopened, after a payment of %s", before.Month, o.Name, before.amount())
 	case o.What == "payment":
 		return fmt.Sprintf("statement %s of %s: paid %s%s", after.Month, o.Name, after.amount(), choose(after.Reference != "", " ("+after.Reference+")", ""))
+	case o.What == "account":
+		return fmt.Sprintf("account of %s: %s of %s%s", o.Name, after.Entry, after.amount(), choose(after.Reference != "", " ("+after.Reference+")", ""))
 	case o.What == "payout":
 		return fmt.Sprintf("payout %s of %s: %s", o.Name, after.amount(), choose(after.Status == "pending", "exported", after.Status))
 	case o.What == "backup":
@@ -198,7 +201,7 @@ Changes show the name of the token that made them. The admin.token of node a sho
 	filters.String("match", "", "exact, prefix or regex: the link's `match`")
 	filters.String("by", "", "only changes by the token with this `name`")
 	filters.String("how", "", "only changes made in this `way`: call, import, console or bulk")
-	filters.String("what", "", "only these `kinds`, separated by commas: link, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, payout or backup")
+	filters.String("what", "", "only these `kinds`, separated by commas: link, settings, domain, token, partner, store, mapping, costs, earnings, conversions, credit, review, sale, payment, payout, account or backup")
 	filters.String("since", "", "a `time` such as 2026-11-20T15:00:00Z, or how long ago, such as 90m or 7d")
 	filters.String("until", "", "the end, a `time` as with --since")
 	filters.Int("limit", 100, "maximum `number` of changes")

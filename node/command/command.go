@@ -78,7 +78,7 @@ Links, stores, partners and domains have the same commands: list, show, set (to 
 	addSection(root, "Get started", setupCommand(systemNetwork()), loginCommand(), demoCommand(version), serveCommand(version), statusCommand())
 	addSection(root, "Links and clicks",
 		linksCommand(), statsCommand(), reportCommand(), topCommand(), explainCommand(), changesCommand(), undoCommand(), clicksCommand())
-	addSection(root, "Sales and partners", storesCommand(), partnersCommand(), conversionsCommand(), statementsCommand(), payoutsCommand(), postbacksCommand())
+	addSection(root, "Sales and partners", storesCommand(), partnersCommand(), conversionsCommand(), statementsCommand(), payoutsCommand(), accountsCommand(), postbacksCommand())
 	addSection(root, "Import and export",
 		importCommand(), exportCommand(), formatsCommand(), verifyCommand(version), mappingsCommand(), clickHouseCommand())
 	addSection(root, "Domains and access", domainsCommand(), certificatesCommand(), tokensCommand(), tokenCommand())

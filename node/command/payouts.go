@@ -21,8 +21,9 @@ import (
 )
 
 func payoutsCommand() *cobra.Command {
-	return groupCommand("payouts", "Export what is payable as files for PayPal or Wise, and mark it as paid",
-		payoutsListCommand(), payoutsCreateCommand(), payoutsShowCommand(), payoutsDownloadCommand(), payoutsPayCommand(), payoutsCancelCommand())
+	return groupCommand("payouts", "Export what is payable as files for PayPal, Wise or your bank, and mark it as paid",
+		payoutsListCommand(), payoutsCreateCommand(), payoutsShowCommand(), payoutsDownloadCommand(), payoutsPayCommand(), payoutsCancelCommand(),
+		payoutsReturnCommand())
 }
 
 func payoutPath(id string) string { return "/v1/payouts/" + url.PathEscape(id) }
@@ -60,20 +61,20 @@ func payoutsListCommand() *cobra.Command {
 
 func payoutsCreateCommand() *cobra.Command {
 	var o client.Options
-	var minimum string
+	var minimum, through string
 	var dryRun, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "create SERVICE",
-		Short: "Reserve what is payable through paypal or wise, across all months",
-		Long: `Reserve what is payable through paypal or wise, across all months, and list the partners who are left out.
+		Short: "Reserve what is payable through paypal, wise or bank, across all months",
+		Long: `Reserve what is payable through paypal, wise or bank, across all months, and list the partners who are left out.
 
 Then download the files, upload them to the service, and mark the payout as paid. Until you do that or cancel it, its
 partners can't be paid in another way. Sales and refunds that arrive meanwhile don't change its amounts.`,
 		Example: `  turnout payouts create paypal --minimum '25 USD' --dry-run
-  turnout payouts create wise`,
-		Args: argsBetween(1, 1, "paypal or wise"),
+  turnout payouts create bank --through 2026-11-30`,
+		Args: argsBetween(1, 1, "paypal, wise or bank"),
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) (err error) {
-			in := salesapi.PayoutRequest{Service: args[0]}
+			in := salesapi.PayoutRequest{Service: args[0], Through: through}
 			if minimum != "" {
 				if in.Minimum, err = parseAmounts("--minimum", minimum); err != nil {
 					return err
@@ -95,6 +96,7 @@ partners can't be paid in another way. Sales and refunds that arrive meanwhile d
 	}
 	o.Register(cmd)
 	cmd.Flags().StringVar(&minimum, "minimum", "", "leave out what is below these `amounts`, such as '25 USD, 3000 JPY'")
+	cmd.Flags().StringVar(&through, "through", "", "leave out what was earned after this `day`, such as 2026-11-30")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "only show the amounts")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the API's response as JSON")
 	return cmd
@@ -164,7 +166,7 @@ func payoutsPayCommand() *cobra.Command {
 		Short: "Mark exactly the amounts of a payout as paid",
 		Long: `Mark exactly the amounts of a payout as paid. Turnout moves no money. Repeating the command changes nothing.
 
-The statements that have these amounts are frozen, and their other lines move to the partner's next open statement.`,
+Each amount is recorded as a payment in its partner's account. Whatever has changed since the export stays in the balance.`,
 		Example: "  turnout payouts pay PK3M7Q2A --reference 'batch 4711'",
 		Args:    payoutIDArg,
 		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -188,6 +190,28 @@ func payoutsCancelCommand() *cobra.Command {
 		}),
 	}
 	o.Register(cmd)
+	return cmd
+}
+
+func payoutsReturnCommand() *cobra.Command {
+	var o client.Options
+	var in salesapi.ReturnRequest
+	cmd := &cobra.Command{
+		Use:     "return ID PARTNER CURRENCY",
+		Short:   "Record that one transfer of a paid payout came back, so that its amount is owed again",
+		Example: "  turnout payouts return PK3M7Q2A mia EUR --reference 'account closed'",
+		Args:    argsBetween(3, 3, "the ID of a payout, the name of a partner and a currency"),
+		RunE: o.WithClient(func(cmd *cobra.Command, c *client.Client, args []string) error {
+			in.Partner, in.Currency = args[1], args[2]
+			var p salesapi.Payout
+			if err := c.SendJSON(cmd.Context(), http.MethodPost, payoutPath(args[0])+"/return", in, &p); err != nil {
+				return withFlagNames(err)
+			}
+			return printPayout(cmd, &p, false)
+		}),
+	}
+	o.Register(cmd)
+	cmd.Flags().StringVar(&in.Reference, "reference", "", "`text` to record with the return, which the partner can see")
 	return cmd
 }
 
@@ -219,6 +243,9 @@ func printPayout(cmd *cobra.Command, p *salesapi.Payout, asJSON bool) error {
 		if it.Payee != nil {
 			payee = client.Printable(it.Payee.Name + " <" + it.Payee.Account + ">")
 		}
+		for _, currency := range it.Returned {
+			payee += "; " + currency + " returned"
+		}
 		fmt.Fprintf(w, "%s\t%s\t%s\n", it.Partner, formatAmounts(it.Amount), payee)
 	}
 	fmt.Fprintf(w, "total\t%s\n", formatAmounts(p.Total))
@@ -237,6 +264,9 @@ func printPayoutWarnings(out io.Writer, p *salesapi.Payout) {
 	}
 	for _, it := range p.Items {
 		printChangedPayee(out, it.Partner, it.Payee)
+	}
+	for _, warning := range p.Warnings {
+		fmt.Fprintln(out, "warning:", client.Printable(warning))
 	}
 	if r := p.Restore; r != nil {
 		fmt.Fprintf(out, "warning: these amounts may already have been paid: a backup %s was restored at %s; check your records before you pay\n",

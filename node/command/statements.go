@@ -57,7 +57,7 @@ Months begin in the time zone of the setting statement_time_zone. Times are UTC.
 
 A commission is held during the partner's holding period, while its sale waits for a review (see turnout conversions
 approve), and while the click is still being looked for. After that it is payable, until you mark the statement as paid.
-turnout statements pay marks one month, and turnout payouts pays all months through PayPal or Wise.`,
+turnout statements pay marks one month, and turnout payouts pays all months through PayPal, Wise or your bank.`,
 		Example: `  turnout statements show mia --month 2026-11 -o mia.xlsx
   turnout statements show mia --held-for review`,
 		Args: argsBetween(0, 1, "the name of a partner"),
@@ -116,7 +116,7 @@ func printOwed(out io.Writer, list []salesapi.StatementSummary, total *salesapi.
 		return nil
 	}
 	w := table.New(out)
-	if len(total.Months) == 0 {
+	if len(total.Months)+len(total.Payable) == 0 {
 		fmt.Fprintln(w, "Nothing is owed now.")
 	} else {
 		fmt.Fprintln(w, "Owed now, across all months:\nPARTNER\tPAYABLE\tHELD\tOF THAT, IN REVIEW\tOPEN MONTHS")
@@ -127,7 +127,7 @@ func printOwed(out io.Writer, list []salesapi.StatementSummary, total *salesapi.
 		rows++
 	}
 	for _, st := range list {
-		if len(st.Owed.Months) > 0 {
+		if len(st.Owed.Months)+len(st.Owed.Payable) > 0 {
 			row(st.Partner, &st.Owed)
 		}
 	}
@@ -206,6 +206,7 @@ func printStatement(cmd *cobra.Command, answer []byte) error {
 	if p := st.Payment; p != nil {
 		fmt.Fprintf(out, "marked as paid by %s at %s%s\n", cell(p.By), formatDate(&p.At, ""), choose(p.Reference != "", ": "+cell(p.Reference), ""))
 	}
+	printTransfers(out, &st.StatementSummary)
 	if st.NextCursor != nil {
 		defer fmt.Fprintf(cmd.ErrOrStderr(), "there are more lines: add --cursor %s, or write all of them to a file with -o\n", client.Printable(*st.NextCursor))
 	}
@@ -225,7 +226,7 @@ func printLines(out io.Writer, lines []salesapi.StatementLine) error {
 		case "click":
 			status += " until the click is found"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s %s\t%s\t%s %s\t%s\n", l.Time.UTC().Format(time.DateTime), l.Kind, cell(cmp.Or(l.OrderNumber, l.TxID)), cell(cmp.Or(l.Link, choose(l.Coupon != "", "coupon "+l.Coupon, ""))),
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s %s\t%s\t%s %s\t%s\n", l.Time.UTC().Format(time.DateTime), l.Kind, cell(cmp.Or(l.OrderNumber, l.TxID, l.Note)), cell(cmp.Or(l.Link, choose(l.Coupon != "", "coupon "+l.Coupon, ""))),
 			l.Revenue, l.Currency, l.Rate, l.Commission, l.CommissionCurrency, status)
 	}
 	return w.Flush()

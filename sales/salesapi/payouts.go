@@ -32,6 +32,14 @@ func (p Payee) Since(lastSent time.Time) Payee {
 type PayoutRequest struct {
 	Service string            `json:"service"`
 	Minimum map[string]string `json:"minimum,omitempty"` // by currency
+	Through string            `json:"through,omitempty"` // the last day whose earnings are paid
+}
+
+// A ReturnRequest is the body of POST /v1/payouts/{id}/return.
+type ReturnRequest struct {
+	Partner   string `json:"partner"`
+	Currency  string `json:"currency"`
+	Reference string `json:"reference,omitempty"`
 }
 
 // A PayoutSummary describes a payout in a list.
@@ -49,17 +57,19 @@ type PayoutList struct {
 // A Payout describes the amounts that are exported for a payment service.
 type Payout struct {
 	PayoutSummary
-	Items   []PayoutItem `json:"items"`
-	LeftOut []LeftOut    `json:"left_out,omitzero"` // set only in the response to POST /v1/payouts
+	Items    []PayoutItem `json:"items"`
+	LeftOut  []LeftOut    `json:"left_out,omitzero"`  // set only in the response to POST /v1/payouts
+	Warnings []string     `json:"warnings,omitempty"` // like LeftOut; they name transfers that the service may refuse
 	// Restore is set if amounts may have been paid, and the restore of a backup has forgotten that.
 	Restore *statements.Restore `json:"restore,omitempty"`
 }
 
 // A PayoutItem is what one partner gets in a payout.
 type PayoutItem struct {
-	Partner string            `json:"partner"`
-	Payee   *Payee            `json:"payee"` // nil if the exported details have since been changed or deleted
-	Amount  map[string]string `json:"amount"`
+	Partner  string            `json:"partner"`
+	Payee    *Payee            `json:"payee"` // nil if the exported details have since been changed or deleted
+	Amount   map[string]string `json:"amount"`
+	Returned []string          `json:"returned,omitempty"` // the currencies whose transfers came back
 }
 
 // LeftOut is an amount that a partner is owed, but that isn't in a payout.

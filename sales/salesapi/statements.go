@@ -40,6 +40,11 @@ type StatementSummary struct {
 	Status  string          `json:"status"` // open or paid
 	Total   StatementTotals `json:"total"`
 
+	// The balances include what is held. ClosingBalance equals OpeningBalance + Total.Commission - Payments.
+	OpeningBalance map[string]string     `json:"opening_balance"`
+	Payments       []statements.Transfer `json:"payments"` // those that were made in the month
+	ClosingBalance map[string]string     `json:"closing_balance"`
+
 	Payment  *statements.Payment  `json:"payment"`  // nil unless the statement is paid
 	Reopened []statements.Payment `json:"reopened"` // payments that were taken back, oldest first
 	// UnpaidMonths lists the partner's earlier months that have lines and are not paid. Their amounts
@@ -81,7 +86,8 @@ type Statement struct {
 // A StatementLine is a sale, or a change to one. Its amounts are negative for a refund.
 type StatementLine struct {
 	Time    time.Time `json:"time"`
-	Kind    string    `json:"kind"` // sale, renewal, refund, correction or review
+	Kind    string    `json:"kind"`           // sale, renewal, refund, correction, review, bonus or deduction
+	Note    string    `json:"note,omitempty"` // of a bonus or deduction
 	ClickID string    `json:"click_id"`
 	TxID    string    `json:"txid"`
 	Link    string    `json:"link"`
@@ -106,6 +112,21 @@ type PayRequest[T any] struct {
 	Month     string       `json:"month"`
 	Payable   map[string]T `json:"payable"`
 	Reference string       `json:"reference,omitempty"`
+}
+
+// A PaymentRequest is the body of POST /v1/statements/{partner}/payments.
+type PaymentRequest struct {
+	Amount    string `json:"amount"`
+	Currency  string `json:"currency"`
+	Date      string `json:"date,omitempty"`
+	Reference string `json:"reference,omitempty"`
+}
+
+// An AdjustmentRequest is the body of POST /v1/statements/{partner}/adjustments.
+type AdjustmentRequest struct {
+	Amount   string `json:"amount"`
+	Currency string `json:"currency"`
+	Note     string `json:"note"`
 }
 
 // The values of [Conversion.Review].

@@ -38,7 +38,11 @@ func DescribeStatement(st *statements.Statement, hideStaff bool) salesapi.Statem
 	v := salesapi.StatementSummary{
 		Partner: st.Partner, Month: st.Month.String(), Status: salesapi.StatusOpen, Total: describeTotals(&st.Totals),
 		Reopened: append([]statements.Payment{}, st.Reopened...), UnpaidMonths: []string{}, Owed: describeOwed(&st.Owed), Restore: st.Restore,
-		PendingPayout: st.PendingPayout,
+		PendingPayout: st.PendingPayout, OpeningBalance: st.Opening.Strings(), ClosingBalance: st.Closing.Strings(),
+		Payments: append([]statements.Transfer{}, st.Transfers...),
+	}
+	for i := 0; hideStaff && i < len(v.Payments); i++ {
+		v.Payments[i].By = ""
 	}
 	if st.Payment != nil {
 		v.Status, v.Payment = salesapi.StatusPaid, new(*st.Payment)
@@ -77,16 +81,16 @@ func DescribeHistory(list []statements.Statement, hideStaff bool) salesapi.State
 	var total statements.Totals
 	var owed statements.Owed
 	for i := range list {
-		st := &list[i]
-		total.Add(&st.Totals)
-		if st.Payment == nil {
-			owed.Add(&st.Totals)
-			owed.Months = append(owed.Months, st.Month)
-		}
+		total.Add(&list[i].Totals)
+		owed = list[i].Owed
+	}
+	// Money that was sent beyond the payable lines, or that came back, is on no statement.
+	if len(list) > 0 && !total.Payable.Equal(owed.Payable) {
+		total.Paid = total.Paid.Add(total.Payable).Sub(owed.Payable)
+		total.Payable = owed.Payable
 	}
 	v := salesapi.StatementHistory{Total: describeTotals(&total), Owed: describeOwed(&owed), Statements: []salesapi.StatementSummary{}}
 	for _, st := range list {
-		st.Owed = owed
 		v.Statements = append(v.Statements, DescribeStatement(&st, hideStaff))
 	}
 	return v
@@ -98,14 +102,14 @@ func DescribeLines(page *statements.Page, now time.Time) []salesapi.StatementLin
 	for i := range page.Lines {
 		l := &page.Lines[i]
 		lines[i] = salesapi.StatementLine{
-			Time: l.Time, Kind: l.Kind.String(), ClickID: l.ClickID, TxID: l.TxID, Link: l.Link, OrderNumber: l.Number, Coupon: l.Coupon,
+			Time: l.Time, Kind: l.Kind.String(), ClickID: l.ClickID, TxID: l.TxID, Link: l.Link, OrderNumber: l.Number, Coupon: l.Coupon, Note: l.Note,
 			Revenue: money.Format(l.Revenue), Currency: l.Currency,
 			Rate: l.Rate, Commission: money.Format(l.Commission), CommissionCurrency: l.CommissionCurrency, Status: salesapi.StatusPayable,
 		}
 		if !l.Due.IsZero() {
 			lines[i].HeldUntil = &l.Due
 		}
-		if hold := l.HeldFor(now); page.Paid {
+		if hold := l.HeldFor(now); page.Paid || l.Covered {
 			lines[i].Status = salesapi.StatusPaid
 		} else if hold != statements.NotHeld {
 			lines[i].Status, lines[i].HeldFor = salesapi.StatusHeld, hold.String()
@@ -227,6 +231,7 @@ func WriteStatements(w io.Writer, format string, list *salesapi.StatementList) e
 		all := maps.Clone(t.Revenue)
 		maps.Copy(all, t.Commission)
 		maps.Copy(all, st.Owed.Commission)
+		maps.Copy(all, st.Owed.Payable)
 		if len(all) == 0 {
 			all[""] = ""
 		}
@@ -258,12 +263,12 @@ func WriteStatements(w io.Writer, format string, list *salesapi.StatementList) e
 // the others.
 func WriteLines(w io.Writer, format string, q statements.Query, page statements.Page, next func(statements.Query) (statements.Page, error)) (err error) {
 	table := newStatementTable(w, format, "statement",
-		"partner month time@ kind txid link revenue# currency rate commission# commission_currency status held_for held_until@ click_id order_number coupon")
+		"partner month time@ kind txid link revenue# currency rate commission# commission_currency status held_for held_until@ click_id order_number coupon note")
 	for month := q.Month.String(); ; {
 		for _, l := range DescribeLines(&page, q.Now) {
 			if err := table.Write([]string{
 				q.Partner, month, timeCell(&l.Time), l.Kind, l.TxID, l.Link, l.Revenue, l.Currency, l.Rate, l.Commission, l.CommissionCurrency,
-				l.Status, l.HeldFor, timeCell(l.HeldUntil), l.ClickID, l.OrderNumber, l.Coupon,
+				l.Status, l.HeldFor, timeCell(l.HeldUntil), l.ClickID, l.OrderNumber, l.Coupon, l.Note,
 			}); err != nil {
 				return err
 			}

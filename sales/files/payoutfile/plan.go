@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"turnout/internal/money"
 	"turnout/internal/sheet"
@@ -20,8 +21,9 @@ func NewID() string { return "P" + rand.Text()[:7] }
 // A Plan is a payout that hasn't been stored.
 type Plan struct {
 	statements.Payout
-	LeftOut []salesapi.LeftOut
-	Restore *statements.Restore // of one of the included balances
+	LeftOut  []salesapi.LeftOut
+	Restore  *statements.Restore // of one of the included balances
+	Warnings []string            // about included transfers that the service may refuse
 }
 
 // Plan divides the balances into the amounts that s can pay, and those that are left out. payees has all existing
@@ -29,6 +31,7 @@ type Plan struct {
 func (s *Service) Plan(balances []statements.Balance, payees map[string]salesapi.Payee, minimum statements.Money) Plan {
 	p, room := Plan{LeftOut: []salesapi.LeftOut{}}, statements.MaxPayoutLines
 	p.Service = s.Name
+	warned := map[string][]string{} // the names of partners, by warning
 	for _, b := range balances {
 		payee, exists := payees[b.Partner]
 		item := statements.PayoutItem{Partner: b.Partner, Amount: map[string]string{}, DetailsAt: payee.SetAt, DetailsChanged: payee.Since(b.LastSent).Changed}
@@ -37,6 +40,17 @@ func (s *Service) Plan(balances []statements.Balance, payees map[string]salesapi
 			why := cmp.Or(s.checkPartner(&b, payee, exists), s.checkAmount(amount, minimum[currency], currency), checkSize(b.OpenLines, room))
 			if amount.IsZero() {
 				amount, why = b.Held[currency], reason{"held", "Still held"}
+			}
+			if later := b.Later[currency]; later.IsPositive() {
+				p.LeftOut = append(p.LeftOut, salesapi.LeftOut{
+					Partner: b.Partner, Name: cmp.Or(payee.Name, b.Partner), Amount: money.Format(later), Currency: currency,
+					Reason: "after_cutoff", Detail: "Earned after the cut-off date",
+				})
+			}
+			if why == (reason{}) && s.warn != nil {
+				for _, warning := range s.warn(&payee, amount, currency) {
+					warned[warning] = append(warned[warning], payee.Name)
+				}
 			}
 			if why == (reason{}) {
 				item.Amount[currency], item.Lines = money.Format(amount), append(item.Lines, b.Lines[currency]...)
@@ -51,6 +65,9 @@ func (s *Service) Plan(balances []statements.Balance, payees map[string]salesapi
 			room -= b.OpenLines
 		}
 	}
+	for _, warning := range slices.Sorted(maps.Keys(warned)) {
+		p.Warnings = append(p.Warnings, warning+": "+strings.Join(slices.Compact(warned[warning]), ", "))
+	}
 	return p
 }
 
@@ -63,6 +80,8 @@ func (s *Service) checkPartner(b *statements.Balance, payee salesapi.Payee, exis
 		return reason{"pending_payout", fmt.Sprintf("In the payout %s, which isn't marked as paid yet", b.Payout)}
 	case !exists:
 		return reason{"deleted", "The partner was deleted"}
+	case s.Name == Bank && other == nil:
+		return reason{}
 	case payee.Method == "":
 		return reason{"no_details", "No payout details"}
 	case other == nil:
@@ -79,7 +98,7 @@ func (s *Service) checkAmount(amount, minimum money.Decimal, currency string) re
 	switch limit := s.maxAmount[currency]; {
 	case amount.IsNegative():
 		return reason{"negative", "Refunds exceed earnings"}
-	case !slices.Contains(s.currencies, currency):
+	case s.currencies != nil && !slices.Contains(s.currencies, currency):
 		return reason{"currency", fmt.Sprintf("%s isn't supported in files for %s", currency, s.Title)}
 	case amount.LessThan(minimum):
 		return reason{"below_minimum", fmt.Sprintf("Below the minimum of %s %s", money.Format(minimum), currency)}
@@ -110,8 +129,8 @@ func Summarize(p *statements.Payout) salesapi.PayoutSummary {
 func Describe(p *statements.Payout, payees map[string]salesapi.Payee) salesapi.Payout {
 	v := salesapi.Payout{PayoutSummary: Summarize(p), Items: make([]salesapi.PayoutItem, len(p.Items))}
 	for i, it := range p.Items {
-		v.Items[i] = salesapi.PayoutItem{Partner: it.Partner, Amount: it.Amount}
-		if payee := payees[it.Partner]; payee.Method == p.Service && payee.SetAt.Equal(it.DetailsAt) {
+		v.Items[i] = salesapi.PayoutItem{Partner: it.Partner, Amount: it.Amount, Returned: it.Returned}
+		if payee, exists := payees[it.Partner]; exists && serviceFor(payee.Method).Name == p.Service && payee.SetAt.Equal(it.DetailsAt) {
 			payee.Changed = it.DetailsChanged
 			v.Items[i].Payee = &payee
 		}

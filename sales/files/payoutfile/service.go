@@ -1,4 +1,4 @@
-// Package payoutfile selects the amounts payable through PayPal Payouts or Wise's batch payments, and writes the files that
+// Package payoutfile selects the amounts payable through PayPal Payouts Wise's batch payments or a bank, and writes the files that
 // those services read.
 //
 // The formats follow PayPal's pages "Payouts Web" and "Currency codes", and Wise's help articles 2663302 (batch
@@ -18,6 +18,7 @@ import (
 	"turnout/internal/money"
 	"turnout/internal/sheet"
 	"turnout/sales/salesapi"
+	"turnout/sales/state/commission"
 	"turnout/sales/state/partners"
 	"turnout/sales/state/statements"
 )
@@ -29,10 +30,11 @@ type Service struct {
 	// DecimalComma means that the service expects a decimal comma from the accounts of some countries.
 	DecimalComma bool
 
-	currencies []string
+	currencies []string                // nil for all
 	whole      []string                // the currencies that can't have decimals
 	maxAmount  map[string]money.Amount // by currency
 	header     []string
+	warn       func(p *salesapi.Payee, amount money.Decimal, currency string) []string // optional
 	row        func(t transfer) []string
 }
 
@@ -42,6 +44,9 @@ type transfer struct {
 	payout, partner, amount, currency string
 }
 
+// Bank is the name of the service that pays the partners who use neither PayPal nor Wise.
+const Bank = "bank"
+
 // Services has the supported services by name.
 var Services = map[string]*Service{
 	partners.PayPal: {
@@ -49,6 +54,7 @@ var Services = map[string]*Service{
 		currencies: strings.Fields("AUD BRL CAD CHF CNY CZK DKK EUR GBP HKD HUF ILS JPY MXN MYR NOK NZD PHP PLN RUB SEK SGD THB TWD USD"),
 		whole:      []string{"HUF", "JPY", "TWD"},
 		row:        payPalRow,
+		warn:       payPalWarnings,
 	},
 	partners.Wise: {
 		Name: partners.Wise, Title: "Wise",
@@ -57,6 +63,12 @@ var Services = map[string]*Service{
 		maxAmount:  map[string]money.Amount{"JPY": "1000000"},
 		header:     strings.Fields("name recipientEmail paymentReference receiverType amountCurrency amount sourceCurrency targetCurrency type"),
 		row:        wiseRow,
+		warn:       wiseWarnings,
+	},
+	Bank: {
+		Name: Bank, Title: "the bank", DecimalComma: true,
+		header: strings.Fields("partner account_holder account amount currency reference"),
+		row:    bankRow,
 	},
 }
 
@@ -81,7 +93,38 @@ func wiseRow(t transfer) []string {
 	return []string{name, t.Account, t.payout, receiver, "target", t.amount, t.currency, t.currency, "EMAIL"}
 }
 
+func bankRow(t transfer) []string {
+	holder := sheet.EscapeFormula(cmp.Or(t.Holder, t.Name))
+	return []string{sheet.EscapeFormula(t.partner), holder, sheet.EscapeFormula(t.Account), t.amount, t.currency, "Commission " + t.payout}
+}
+
+// payPalLimit is the most that PayPal sends in one transfer in USD, unless it has raised the account's limit.
+const payPalLimit money.Amount = "20000"
+
+func payPalWarnings(_ *salesapi.Payee, amount money.Decimal, currency string) []string {
+	if currency == "USD" && amount.GreaterThan(payPalLimit.Decimal()) {
+		return []string{"PayPal sends at most 20,000 USD in one transfer, unless it has raised your limit"}
+	}
+	return nil
+}
+
+func wiseWarnings(p *salesapi.Payee, _ money.Decimal, currency string) (warnings []string) {
+	if name := cmp.Or(p.Holder, p.Name); p.Holder == "" && !p.Business && !strings.Contains(name, " ") {
+		warnings = append(warnings, "Wise needs a full name; add the account holder to the payout details")
+	}
+	if currency == "USD" {
+		warnings = append(warnings, "Wise can send USD by email only to a bank in the US")
+	}
+	return warnings
+}
+
+// serviceFor returns the service that pays partners with the given payout method, which may be empty.
+func serviceFor(method string) *Service { return cmp.Or(Services[method], Services[Bank]) }
+
 func (s *Service) decimals(currency string) int32 {
+	if s.currencies == nil {
+		return int32(commission.MinorDigits(currency))
+	}
 	if slices.Contains(s.whole, currency) {
 		return 0
 	}
