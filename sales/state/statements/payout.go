@@ -69,7 +69,7 @@ func (p *Payout) Total() (total Money) {
 }
 
 // PayoutKind identifies the export and the cancellation of a payout in the history, under its ID. Marking it as paid
-// is recorded as its transfers.
+// is recorded as a payment to each partner.
 const PayoutKind = "payout"
 
 func (p *Payout) record(tx *module.Tx) error {
@@ -249,7 +249,12 @@ func (v view) payItem(tx *module.Tx, it *PayoutItem, p *Payout) error {
 			return err
 		}
 	}
-	return nil
+	months, err := v.calendar()
+	if err != nil {
+		return err
+	}
+	payment := Payment{Amount: it.Amount, Reference: p.Reference}
+	return tx.Record(PaymentKind, it.Partner, nil, payment.decision(months.monthOf(p.ClosedAt)))
 }
 
 // payReserved marks the statements that have reserved lines of the partner as paid. The money has been sent, so a line

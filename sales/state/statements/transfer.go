@@ -60,11 +60,13 @@ func (v view) addTransfer(tx *module.Tx, partner string, t Transfer) error {
 	if err := v.putJSON(tx, binary.BigEndian.AppendUint32(partnerKey(keyTransfer, partner), uint32(len(earlier))), t); err != nil {
 		return err
 	}
-	entry := "payment"
-	if t.Returned {
-		entry = "returned transfer"
+	switch {
+	case t.Returned:
+		return recordEntry(tx, partner, "returned transfer", t.money(), t.Reference)
+	case t.Payout == "":
+		return recordEntry(tx, partner, "payment", t.money(), t.Reference)
 	}
-	return recordEntry(tx, partner, entry, t.money(), t.Reference)
+	return nil // The history has one payment for all currencies; see payItem.
 }
 
 // hasTransferSince reports whether a transfer to the partner was recorded at the given time or later.
