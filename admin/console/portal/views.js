@@ -1,7 +1,7 @@
 // These are the views of the partner page. Each receives { user, params }.
 import { html } from "../lib/preact.js";
 import { href } from "../lib/router.js";
-import { Balance, ExportStatement, History, Lines, Owed, PaymentNotice, StatusBadge, useHistory, useStatement } from "../pages/partners/earnings.js";
+import { Account, Balance, ExportStatement, History, Lines, Owed, PaymentNotice, StatusBadge, useHistory, useStatement } from "../pages/partners/earnings.js";
 import { Coupons, PartnerLinks } from "../pages/partners/links.js";
 import { describeTerms, statementName } from "../pages/partners/terms.js";
 import { Breakdown } from "../pages/reports/breakdown.js";
@@ -76,7 +76,8 @@ function Statement({ name, month }) {
         <${Owed} statement=${statement} hrefOf=${(other) => href("statements", { month: other })} />
         <${PaymentNotice} statement=${statement} />
         <${Card}><${Balance} total=${statement.total} /><//>
-        <${Lines} pages=${pages} />`}
+        <${Lines} pages=${pages} />
+        <${Account} statement=${statement} />`}
       <//>
     <//>`;
 }

@@ -48,6 +48,10 @@ export const decisions = {
   },
   sale: { action: ({ name, before }) => `${before ? "corrected" : "added"} ${order(name)}`, fields: saleFields },
   payment: { action: describePayment, fields: paymentFields },
+  account: {
+    action: ({ name, after }) => `recorded a ${after.entry} for ${partnerLabel(name)}`,
+    fields: ({ after }) => [{ label: "Amount", after: money(after.amount) }, after.reference && { label: "Note", after: after.reference }],
+  },
   payout: {
     action: ({ name, after }) => `${after.status === "pending" ? "created" : "canceled"} the payout ${name}`,
     fields: ({ after }) => [{ label: "Amount", after: money(after.amount) }],

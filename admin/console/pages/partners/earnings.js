@@ -8,7 +8,7 @@ import { Badge, Card, Empty, Notice, Stats } from "../../ui/page.js";
 import { Pager, usePages } from "../../ui/paging.js";
 import { Table } from "../../ui/table.js";
 import { Money, Time } from "../../ui/values.js";
-import { describeZone, hasAmount, isNegative, statementName } from "./terms.js";
+import { describeZone, hasAmount, isNegative, isSettled, statementName } from "./terms.js";
 
 /** statementPath returns the API path of a partner's statements, or of one of their actions such as "/pay". */
 export const statementPath = (partner, action = "") => `/v1/statements/${encodeURIComponent(partner)}${action}`;
@@ -35,6 +35,7 @@ export function Balance({ total, third }) {
 export function StatusBadge({ statement: { status, total, pending_payout: payout } }) {
   // Paying a statement moves its held sales and negative amounts to the next one, which may leave it empty.
   if (status === "paid") return total.lines > 0 ? html`<${Badge} tone="good">Paid<//>` : html`<${Badge}>Carried over<//>`;
+  if (isSettled(total)) return html`<${Badge} tone="good">Paid<//>`;
   return total.lines > 0 ? html`<${Badge} tone="info">${payout && hasAmount(total.payable) ? "Being paid" : "Open"}<//>` : html`<${Badge}>No sales<//>`;
 }
 
@@ -84,7 +85,23 @@ export function Owed({ statement: { month, owed, time_zone: zone }, hrefOf }) {
 export const MonthLinks = ({ months, zone, hrefOf }) =>
   months.map((month, i) => html`${i > 0 && ", "}<a href=${hrefOf(month)}>${statementName(month, zone)}</a>`);
 
-const kinds = { sale: "Sale", renewal: "Renewal", refund: "Refund", correction: "Correction", review: "Commission approved" };
+const paymentColumns = [
+  { title: "Date", class: "nowrap", cell: (payment) => day(payment.date) },
+  { title: "Type", phone: "untitled", cell: (payment) => (payment.returned ? "Returned transfer" : "Payment") },
+  { title: "Reference", cell: (payment) => payment.reference || payment.payout || "–" },
+  { title: "Amount", class: "number", phone: "end", cell: (payment) => html`<${Money} amounts=${{ [payment.currency]: payment.amount }} />` },
+];
+
+/** Account shows how a month changed the partner's balance, and lists its payments. */
+export function Account({ statement: { opening_balance: opening, closing_balance: closing, payments, total } }) {
+  const items = [["Opening balance", opening], ["Earned", total.commission], ["Closing balance", closing]]
+    .map(([label, amounts]) => ({ label, value: html`<${Money} amounts=${amounts} />` }));
+  return html`
+    <${Card}><div class="balance"><${Stats} items=${items} /></div><//>
+    ${payments.length > 0 && html`<${Card} title="Payments" flush><${Table} label="Payments" columns=${paymentColumns} rows=${payments} /><//>`}`;
+}
+
+const kinds = { sale: "Sale", renewal: "Renewal", refund: "Refund", correction: "Correction", review: "Commission approved", bonus: "Bonus", deduction: "Deduction" };
 
 // A review that takes a commission back has a negative line.
 const kindOf = (line) => (line.kind === "review" && line.commission.startsWith("-") ? "Commission not approved" : kinds[line.kind]);
@@ -96,9 +113,9 @@ function LineStatus({ line }) {
 
 /** Lines is a card with the lines of a result of useStatement. hrefOf optionally returns the address of a line's sale. */
 export function Lines({ pages, hrefOf }) {
-  const order = (line) => line.order_number || line.txid || "No order number";
+  const order = (line) => line.order_number || line.txid || line.note || "No order number";
   const columns = [
-    { title: "Order", cell: (line) => (hrefOf ? html`<a href=${hrefOf(line)}>${order(line)}</a>` : order(line)) },
+    { title: "Order", cell: (line) => (hrefOf && !line.note ? html`<a href=${hrefOf(line)}>${order(line)}</a>` : order(line)) },
     { title: "Date", class: "nowrap", phone: "untitled", cell: (line) => html`<${Time} value=${line.time} />` },
     { title: "Type", class: "nowrap", phone: "untitled", cell: kindOf },
     { title: "Link or coupon", cell: (line) => line.link || line.coupon || "–" },

@@ -8,10 +8,10 @@ import { Notice } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { toast } from "../../ui/toast.js";
 import { Money } from "../../ui/values.js";
-import { currentMonth, hasAmount, isNegative, monthName } from "./terms.js";
+import { currentMonth, hasAmount, isNegative, isSettled, monthName } from "./terms.js";
 
 /** isPayable reports whether a statement can be marked as paid. */
-export const isPayable = (statement) => statement.status === "open" && statement.total.lines > 0 && !statement.pending_payout;
+export const isPayable = (statement) => statement.status === "open" && statement.total.lines > 0 && !statement.pending_payout && !isSettled(statement.total);
 
 /** payeeName returns the display name of the partner of a statement, or of an item of a payout. */
 export const payeeName = ({ partner, payee }) => partnerLabel(partner, payee?.name);

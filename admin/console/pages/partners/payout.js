@@ -5,13 +5,14 @@ import { partnerLabel } from "../../lib/partner-names.js";
 import { html, useState } from "../../lib/preact.js";
 import { href, navigate } from "../../lib/router.js";
 import { Button } from "../../ui/button.js";
-import { confirmDialog, Dialog, openDialog } from "../../ui/dialog.js";
-import { CheckboxField, Form, TextField, useForm } from "../../ui/form.js";
-import { Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
+import { confirmDialog, openDialog } from "../../ui/dialog.js";
+import { CheckboxField, TextField } from "../../ui/form.js";
+import { Badge, Card, Empty, Loaded, Notice, Page } from "../../ui/page.js";
 import { Table } from "../../ui/table.js";
 import { Money } from "../../ui/values.js";
+import { FormDialog } from "./account.js";
 import { ChangedPayees, payeeName, RestoreWarning } from "./pay.js";
-import { PayoutStatus, services } from "./payouts.js";
+import { PayoutStatus, payWith, services } from "./payouts.js";
 
 const back = { href: href("statements"), label: "Statements" };
 
@@ -32,33 +33,29 @@ const leftOutColumns = [
 // Partners who use another method need no attention, so they come last.
 const problemsFirst = (rows) => [...rows].sort((a, b) => (a.reason === "other_method") - (b.reason === "other_method"));
 
-function Items({ payout }) {
-  const empty = html`<${Empty} title="Nothing is payable with ${services[payout.service]}." />`;
+function Items({ payout, actions }) {
+  const columns = [...itemColumns, actions && { title: "Actions", hideTitle: true, class: "actions", cell: actions }];
+  const empty = html`<${Empty} title="Nothing is payable ${payout.service === "bank" ? "by bank" : `with ${services[payout.service]}`}." />`;
   return html`
     <${Card} title=${payout.partners > 0 && `${money(payout.total)} to ${plural(payout.partners, "partner")}`} flush>
-      <${Table} label="Amounts to pay" columns=${itemColumns} rows=${payout.items} empty=${empty} />
+      <${Table} label="Amounts to pay" columns=${columns} rows=${payout.items} empty=${empty} />
     <//>`;
 }
 
-const Warnings = ({ payout }) => html`<${RestoreWarning} statements=${[payout]} /><${ChangedPayees} rows=${payout.items} />`;
-
-// FormDialog has a form with the fields in children. It closes with the result of run(values).
-function FormDialog({ title, initial, submit, run, close, children }) {
-  const form = useForm(initial);
-  return html`
-    <${Dialog} title=${title} onClose=${close}>
-      <${Form} form=${form} submit=${submit} onSubmit=${async (values) => close(await run(values))} onCancel=${close}>${children}<//>
-    <//>`;
-}
+const Warnings = ({ payout }) => html`
+  <${RestoreWarning} statements=${[payout]} />
+  <${ChangedPayees} rows=${payout.items} />
+  ${payout.warnings?.map((warning) => html`<${Notice} tone="warning">${warning}<//>`)}`;
 
 function NewPayout({ service }) {
   const [minimum, setMinimum] = useState({});
-  const preview = (amounts, signal) => post("/v1/payouts", { service, minimum: amounts }, { query: { dry_run: true }, signal });
-  const result = useLoad((signal) => preview(minimum, signal), [minimum]);
+  const [through, setThrough] = useState("");
+  const preview = (changes, signal) => post("/v1/payouts", { service, minimum, through, ...changes }, { query: { dry_run: true }, signal });
+  const result = useLoad((signal) => preview({}, signal), [minimum, through]);
   const currencies = Object.keys({ ...result.data?.total, ...minimum }).sort();
   const applyMinimum = async (values) => {
     const amounts = Object.fromEntries(Object.entries(values).map(([currency, text]) => [currency, text.trim()]).filter(([, text]) => text));
-    await preview(amounts); // An invalid amount is reported in the dialog.
+    await preview({ minimum: amounts }); // An invalid amount is reported in the dialog.
     setMinimum(amounts);
   };
   const askMinimum = () => openDialog((close) => html`
@@ -66,16 +63,25 @@ function NewPayout({ service }) {
       <p>Smaller amounts stay owed, and add up until a later payout.</p>
       ${currencies.map((currency) => html`<${TextField} name=${currency} label="Minimum in ${currency}" inputmode="decimal" />`)}
     <//>`);
+  const applyCutoff = async (values) => {
+    await preview(values);
+    setThrough(values.through);
+  };
+  const askCutoff = () => openDialog((close) => html`
+    <${FormDialog} title="Cut-off date" initial=${{ through }} submit="Apply" run=${applyCutoff} close=${close}>
+      <${TextField} name="through" label="Last day to pay for" type="date" hint="What was earned later stays owed." />
+    <//>`);
   const create = async () => {
-    const { id } = await post("/v1/payouts", { service, minimum });
+    const { id } = await post("/v1/payouts", { service, minimum, through });
     if (id) navigate(href("payout", { id }), { replace: true });
     else result.reload();
   };
-  const actions = currencies.length > 0 && html`
+  const actions = (currencies.length > 0 || through) && html`
+    <${Button} onClick=${askCutoff}>Set a cut-off date<//>
     <${Button} onClick=${askMinimum}>Set a minimum<//>
     <${Button} kind="primary" disabled=${result.loading || !result.data?.partners} onClick=${create}>Create payout<//>`;
   return html`
-    <${Page} title="Pay with ${services[service]}" description="What is payable now, across all months." back=${back} actions=${actions}>
+    <${Page} title=${payWith(service)} description="What is payable now, ${through ? `for sales up to ${through}` : "across all months"}." back=${back} actions=${actions}>
       <${Loaded} result=${result}>${(payout) => html`
         <${Warnings} payout=${payout} />
         <${Items} payout=${payout} />
@@ -87,9 +93,10 @@ function NewPayout({ service }) {
 
 function Files({ payout: { service, total }, path }) {
   const [comma, setComma] = useState(false);
+  const step = service === "bank" ? "Make the transfers in each file once" : `Upload each file to ${services[service]} once`;
   const save = (currency) => () => download("", `${path}/file`, { currency, decimal_comma: comma });
   return html`
-    <${Card} title="Files" description="Turnout doesn't send money. Upload each file to ${services[service]} once, and then mark this payout as paid.">
+    <${Card} title="Files" description="Turnout doesn't send money. ${step}, and then mark this payout as paid.">
       <div class="row">${Object.keys(total).map((currency) => html`<${Button} icon="download" onClick=${save(currency)}>${currency} file<//>`)}</div>
       ${service === "paypal" && html`<${CheckboxField} label="My PayPal account expects a decimal comma, as in 12,50" value=${comma} onChange=${setComma} />`}
     <//>`;
@@ -102,7 +109,7 @@ function StoredPayout({ id }) {
   const pay = ({ reference }) => post(`${path}/pay`, { reference: reference.trim() }).finally(result.reload);
   const askToPay = () => openDialog((close) => html`
     <${FormDialog} title="Mark ${money(payout.total)} as paid?" initial=${{ reference: "" }} submit="Mark as paid" run=${pay} close=${close}>
-      <p>Do this once you have sent every file. Whatever is not in them moves to each partner's next statement.</p>
+      <p>Do this once you have sent every file. Whatever is not in them stays owed.</p>
       <${TextField} name="reference" label="Reference" hint="Optional, such as the batch ID. Partners can see it." maxlength="200" />
     <//>`);
   const cancel = () => confirmDialog({
@@ -112,6 +119,15 @@ function StoredPayout({ id }) {
     danger: true,
     run: () => post(`${path}/cancel`).finally(result.reload),
   });
+  const askToReturn = (item, currency) => confirmDialog({
+    title: `Did the transfer to ${payeeName(item)} come back?`,
+    body: `${money({ [currency]: item.amount[currency] })} will be owed again.`,
+    action: "Mark as returned",
+    run: () => post(`${path}/return`, { partner: item.partner, currency }).finally(result.reload),
+  });
+  const returns = (item) => Object.keys(item.amount).map((currency) => (item.returned?.includes(currency)
+    ? html`<${Badge} tone="warning">${currency} returned<//>`
+    : html`<${Button} onClick=${() => askToReturn(item, currency)}>Mark ${currency} as returned<//>`));
   const pending = payout?.status === "pending";
   const actions = pending && html`<${Button} onClick=${cancel}>Cancel payout<//><${Button} kind="primary" onClick=${askToPay}>Mark as paid<//>`;
   return html`
@@ -122,7 +138,7 @@ function StoredPayout({ id }) {
           <${Notice}>
             Marked as ${payout.status} on ${day(payout.closed_at)} by ${payout.closed_by}.${payout.reference && ` Reference: ${payout.reference}`}
           <//>`}
-        <${Items} payout=${payout} />`}
+        <${Items} payout=${payout} actions=${payout.status === "paid" && returns} />`}
       <//>
     <//>`;
 }
@@ -130,6 +146,6 @@ function StoredPayout({ id }) {
 /** Payout shows the payout whose ID is in the address, or else prepares one for a service. */
 export default function Payout({ params }) {
   const id = params.get("id");
-  const service = params.get("service") === "wise" ? "wise" : "paypal";
+  const service = Object.hasOwn(services, params.get("service")) ? params.get("service") : "paypal";
   return id ? html`<${StoredPayout} key=${id} id=${id} />` : html`<${NewPayout} key=${service} service=${service} />`;
 }

@@ -9,7 +9,10 @@ import { Table } from "../../ui/table.js";
 import { Money } from "../../ui/values.js";
 
 /** services has the titles of the payment services. */
-export const services = { paypal: "PayPal", wise: "Wise" };
+export const services = { paypal: "PayPal", wise: "Wise", bank: "Bank" };
+
+/** payWith returns the label of the action that prepares a payout for a service. */
+export const payWith = (service) => (service === "bank" ? "Pay by bank" : `Pay with ${services[service]}`);
 
 const statuses = { pending: ["Not marked as paid", "warning"], paid: ["Paid", "good"], canceled: ["Canceled"] };
 

@@ -6,7 +6,8 @@ import { Button } from "../../ui/button.js";
 import { confirmDialog } from "../../ui/dialog.js";
 import { Card, Loaded, Notice, Page } from "../../ui/page.js";
 import { saleHref } from "../sales/table.js";
-import { Balance, ExportStatement, Lines, Owed, PaymentNotice, statementPath, StatusBadge, useStatement } from "./earnings.js";
+import { openAdjustmentDialog, openPaymentDialog } from "./account.js";
+import { Account, Balance, ExportStatement, Lines, Owed, PaymentNotice, statementPath, StatusBadge, useStatement } from "./earnings.js";
 import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
 import { MonthPicker, ReviewReminder } from "./statements.js";
 import { monthName, readMonth } from "./terms.js";
@@ -34,6 +35,9 @@ export default function Statement({ params }) {
   const actions = html`
     <${Button} href=${href("partner", { name: partner })}>View partner<//>
     ${month && html`<${ExportStatement} partner=${partner} month=${month} />`}
+    ${current && html`
+      <${Button} onClick=${() => openAdjustmentDialog(current, reload)}>Add bonus<//>
+      <${Button} onClick=${() => openPaymentDialog(current, reload)}>Record a payment<//>`}
     ${current?.payment && html`<${Button} onClick=${async () => (await reopen(current)) && reload()}>Reopen<//>`}
     ${current && isPayable(current) && html`<${Button} kind="primary" onClick=${pay}>Mark as paid<//>`}`;
   const badge = pages.data && html`<${StatusBadge} statement=${pages.data} />`;
@@ -49,6 +53,7 @@ export default function Statement({ params }) {
         <${ReviewReminder} total=${statement.total} partner=${partner} />
         <${Card}><${Balance} total=${statement.total} /><//>
         <${Lines} pages=${pages} hrefOf=${saleHref} />
+        <${Account} statement=${statement} />
         ${statement.reopened.map((payment) => html`<p class="muted">${describeReopened(payment)}</p>`)}`}
       <//>
     <//>`;

@@ -9,7 +9,7 @@ import { Table } from "../../ui/table.js";
 import { Money } from "../../ui/values.js";
 import { Balance, ExportStatement, MonthLinks, totalColumns } from "./earnings.js";
 import { isPayable, openPayDialog, payeeName, RestoreWarning } from "./pay.js";
-import { Payouts, services } from "./payouts.js";
+import { Payouts, payWith, services } from "./payouts.js";
 import { addMonths, currentMonth, describeZone, hasAmount, isNegative, monthName, readMonth } from "./terms.js";
 
 /** MonthPicker changes the month in the address. zone is the time zone of the statements, and the children are actions on the month. */
@@ -37,8 +37,8 @@ export function ReviewReminder({ total, partner }) {
 function OwedNow({ list: { owed, statements, time_zone: zone } }) {
   const links = html`<span class="open-months"><${MonthLinks} months=${owed.months} zone=${zone} hrefOf=${(month) => hrefWith({ month })} /></span>`;
   const debtors = statements.filter((statement) => isNegative(statement.owed.payable)).map(payeeName);
-  const actions = owed.months.length > 0 &&
-    Object.entries(services).map(([service, title]) => html`<${Button} href=${href("payout", { service })}>Pay with ${title}<//>`);
+  const actions = (owed.months.length > 0 || hasAmount(owed.payable)) &&
+    Object.keys(services).map((service) => html`<${Button} href=${href("payout", { service })}>${payWith(service)}<//>`);
   return html`
     <${Card} title="Owed now" description="For all partners, across all months." actions=${actions}>
       <${Balance} total=${owed} third=${{ label: "Not paid yet", value: owed.months.length > 0 ? links : "–" }} />

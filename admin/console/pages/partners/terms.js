@@ -50,3 +50,6 @@ export const monthName = (month) =>
 
 /** statementName names the statement of a month. What follows the payment of the current month is booked in a month that hasn't begun. */
 export const statementName = (month, zone) => (month === addMonths(currentMonth(zone), 1) ? "Next statement" : monthName(month));
+
+/** isSettled reports whether payments have paid all lines in the total of a statement. */
+export const isSettled = ({ paid, payable, held }) => hasAmount(paid) && !hasAmount(payable) && !hasAmount(held);
