@@ -139,9 +139,9 @@ var routeCases = []struct {
 	{call: call{method: "GET", path: "/v1/payouts/P1/file?currency=USD"}, status: 409, scope: "clicks:read"}, // the fake's payout is paid
 	{call: call{method: "POST", path: "/v1/payouts/P1/pay", body: `{}`}, status: 200, scope: "clicks:read", badBody: `{"reference":"\n"}`, badProblem: "invalid"},
 	{call: call{method: "POST", path: "/v1/payouts/P1/cancel"}, status: 200, scope: "clicks:read"},
-	{call: call{method: "POST", path: "/v1/payouts/P1/return", body: `{"partner":"mia","currency":"USD"}`}, status: 200, scope: "clicks:read"},
-	{call: call{method: "POST", path: "/v1/statements/mia/payments", body: `{"amount":"1.50","currency":"USD"}`}, status: 200, scope: "clicks:read"},
-	{call: call{method: "POST", path: "/v1/statements/mia/adjustments", body: `{"amount":"5","currency":"USD","note":"a post"}`}, status: 200, scope: "clicks:read"},
+	{call: call{method: "POST", path: "/v1/payouts/P1/return", body: `{"partner":"mia","currency":"USD"}`}, status: 200, scope: "clicks:read", badBody: `{"currency":"$"}`, badProblem: "invalid"},
+	{call: call{method: "POST", path: "/v1/statements/acme/payments", body: `{"amount":"1.50","currency":"USD"}`}, status: 200, scope: "clicks:read", badBody: `{"amount":"1.505","currency":"USD"}`, badProblem: "invalid"},
+	{call: call{method: "POST", path: "/v1/statements/acme/adjustments", body: `{"amount":"5","currency":"USD","note":"a post"}`}, status: 200, scope: "clicks:read", badBody: `{"amount":"5","currency":"USD"}`, badProblem: "invalid"},
 	{call: call{method: "GET", path: "/v1/networks"}, status: 200, scope: "clicks:read"},
 	{call: call{method: "GET", path: "/v1/postbacks"}, status: 200, scope: "links:write"},
 	{call: call{method: "POST", path: "/v1/postbacks/a.1/retry"}, status: 200, scope: "clicks:read"},

@@ -10,6 +10,7 @@ import (
 
 	"turnout/api"
 	"turnout/internal/money"
+	"turnout/raftstore/module"
 	"turnout/sales/salesapi"
 	"turnout/sales/state/conversions"
 	"turnout/sales/state/statements"
@@ -71,7 +72,11 @@ func (fakeStatements) ReopenStatement(context.Context, statements.Reopen) (uint6
 	return 1, nil
 }
 
-func (fakeStatements) Balances(time.Time) ([]statements.Balance, error) {
+func (fakeStatements) ChangeAccount(context.Context, module.Command) (uint64, error) { return 1, nil }
+
+func (fakeStatements) PaysByAmount() bool { return true }
+
+func (fakeStatements) Balances(_, _ time.Time) ([]statements.Balance, error) {
 	return []statements.Balance{{Partner: "acme", Payable: statements.Money{"USD": money.Amount("2.50").Decimal()}}}, nil
 }
 

@@ -85,3 +85,36 @@ func TestPayoutFromExportToPayment(t *testing.T) {
 		}
 	}
 }
+
+func TestAccountFollowsTheBank(t *testing.T) {
+	t.Parallel()
+	n := startShopNode(t)
+	n.call(200, "PUT", "/v1/partners/mia", `{"coupons":["MIA10"],"commission":{"percent":"10"}}`)
+	n.run("accounts", "adjust", "mia", "--amount", "30 EUR", "--note", "Travel").Want(t, exitOK, "30.00 EUR")
+	var p salesapi.Payout
+	for week := range 3 {
+		n.placeOrder("shop", int64(week+1), "MIA10")
+		n.run("payouts", "create", "bank", "--through", "2020-01-31").Want(t, exitFailure, "Earned after the cut-off date")
+		if err := json.Unmarshal([]byte(n.run("payouts", "create", "bank", "--json").Want(t, exitOK).Out), &p); err != nil {
+			t.Fatal(err)
+		}
+		n.run("payouts", "pay", p.ID).Want(t, exitOK)
+		n.run("payouts", "return", p.ID, "mia", "EUR").Want(t, exitOK, "EUR returned")
+	}
+	list := n.statements()
+	if diff := cmp.Diff(map[string]string{"EUR": "30.00"}, list.Owed.Payable); diff != "" {
+		t.Errorf("payable (-want +got):\n%s", diff)
+	}
+	if got := list.Total.Sales; got != 3 {
+		t.Errorf("the month has %d sales, want 3", got)
+	}
+	n.run("accounts", "pay", "mia", "--amount", "40 EUR").Want(t, exitOK, "-10.00 EUR")
+	n.run("statements", "mia").Want(t, exitOK, "closing balance: -10.00 EUR", "Travel")
+	n.run("changes", "--what", "account").Want(t, exitOK, "returned transfer of -30.00 EUR", "bonus of 30.00 EUR")
+
+	n.call(200, "PUT", "/v1/partners/mia", `{"coupons":["MIA10"],"payout":{"method":"paypal","email":"mia@example.com"}}`)
+	n.run("accounts", "adjust", "mia", "--amount", "30000 USD", "--note", "Campaign").Want(t, exitOK)
+	n.run("payouts", "create", "paypal", "--dry-run").Want(t, exitOK, "at most 20,000 USD")
+	n.call(200, "PUT", "/v1/partners/mia", `{"coupons":["MIA10"],"payout":{"method":"wise","email":"mia@example.com"}}`)
+	n.run("payouts", "create", "wise", "--dry-run").Want(t, exitOK, "needs a full name", "only to a bank in the US")
+}

@@ -44,7 +44,7 @@ func TestManagerPaysByBank(t *testing.T) {
 	var st struct{ Month string }
 	n.get("/v1/statements/mia", &st)
 	partner := openPage(t)
-	partner.signInAs(n, n.createToken(`{"scopes":["reports:read"],"links":{"partner":"mia"}}`))
+	partner.signInAs(n, n.createToken(`{"partner":"mia"}`))
 	partner.click("Statements")
 	partner.waitLoaded()
 	partner.run(`location.hash += "?month=` + st.Month + `"; return ""`)

@@ -23,6 +23,10 @@ const unreleased = "the last release doesn't have it"
 // unpinned lists the commands whose output isn't compared, with the reasons. A key that ends in
 // --json applies to that form only.
 var unpinned = map[string]string{
+	"turnout accounts pay":    unreleased,
+	"turnout accounts adjust": unreleased,
+	"turnout payouts return":  unreleased,
+
 	"turnout stores links":       unreleased,
 	"turnout help":               "prints prose; TestReleasedCommands pins the flags",
 	"turnout serve":              "runs until it is stopped, and prints only a log",
