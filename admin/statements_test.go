@@ -138,9 +138,9 @@ func TestSaleWithALostClickIsCreditedRatherThanApproved(t *testing.T) {
 func TestStatementFilesHaveAllLinesAndNoFormulas(t *testing.T) {
 	a := newRouteAPI(t)
 	for path, want := range map[string]string{
-		"/v1/statements/deleted?month=2026-11&format=csv": `partner,month,time,kind,txid,link,revenue,currency,rate,commission,commission_currency,status,held_for,held_until,click_id,order_number,coupon
-deleted,2026-11,2026-11-02T03:04:05Z,sale,'=1+1,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10
-deleted,2026-11,2026-11-02T03:04:05Z,renewal,2,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10
+		"/v1/statements/deleted?month=2026-11&format=csv": `partner,month,time,kind,txid,link,revenue,currency,rate,commission,commission_currency,status,held_for,held_until,click_id,order_number,coupon,note
+deleted,2026-11,2026-11-02T03:04:05Z,sale,'=1+1,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10,
+deleted,2026-11,2026-11-02T03:04:05Z,renewal,2,deal,900,JPY,1.25 USD,1.25,USD,payable,,,c,#7,MIA10,
 `,
 		"/v1/statements?month=2026-11&format=csv": `partner,month,status,currency,sales,revenue,commission,held,in_review,payable,paid,paid_at,paid_by,reference,unpaid_months,owed_held,owed_in_review,owed_payable,owed_months,time_zone,restored_at,payee,payout_method,payout_account,account_holder,payout_changed_at,pending_payout
 acme,2026-11,open,EUR,2,,,,,,,,,,2026-10,7.00,,,2026-10 2026-11,Pacific/Auckland,2026-11-20T07:30:00Z,acme,,,,,

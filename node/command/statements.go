@@ -206,7 +206,7 @@ func printStatement(cmd *cobra.Command, answer []byte) error {
 	if p := st.Payment; p != nil {
 		fmt.Fprintf(out, "marked as paid by %s at %s%s\n", cell(p.By), formatDate(&p.At, ""), choose(p.Reference != "", ": "+cell(p.Reference), ""))
 	}
-	printTransfers(out, &st.StatementSummary)
+	printTransfers(cmd.ErrOrStderr(), &st.StatementSummary)
 	if st.NextCursor != nil {
 		defer fmt.Fprintf(cmd.ErrOrStderr(), "there are more lines: add --cursor %s, or write all of them to a file with -o\n", client.Printable(*st.NextCursor))
 	}
