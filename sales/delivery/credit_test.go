@@ -100,7 +100,9 @@ func TestWinningCouponLearnsNothingOfAnotherPartnersClick(t *testing.T) {
 	s, leo := newFakeStore(), partners.Default()
 	s.settings.PrivateNetworks = []string{"127.0.0.0/8"}
 	s.entries = map[string]*conversions.Entry{"t": {Slug: "go/deal", Attribution: conversions.Attribution{Partner: "leo", ByCoupon: true}}}
-	s.addPartner("mia", func(p *partners.Partner) { p.Links, p.Commission = []string{"go/deal"}, &commission.Terms{Percent: "10"} })
+	s.addPartner("mia", func(p *partners.Partner) {
+		p.Links, p.Commission = []string{"go/deal"}, &commission.Terms{Percent: "10"}
+	})
 	leo.URL, leo.Coupons = server.URL+"/?slug={slug}&sub1={sub1}", []string{"LEO10"}
 	b := partners.Postback{Pending: version(1, "click", conversions.Sale, time.Now()).Pending, Origin: originWithQuery("sub1=story").Origin}
 	if r := testSender(s, nil).sendAsBooked(t.Context(), "leo", leo, &b); !r.sent {
