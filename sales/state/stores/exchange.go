@@ -1,9 +1,9 @@
 package stores
 
 import (
-	"turnout/internal/iso4217"
 	"turnout/internal/money"
 	"turnout/internal/record"
+	"turnout/sales/state/commission"
 	"turnout/sales/state/conversions"
 )
 
@@ -19,7 +19,7 @@ func (x Exchange) Convert(amount money.Amount, currency string) (money.Amount, s
 	if x.Currency == "" || x.Currency == currency || amount == "" {
 		return amount, currency
 	}
-	scale := int32(iso4217.MinorDigits(x.Currency))
+	scale := int32(commission.MinorDigits(x.Currency))
 	converted, err := money.ParseAmount(amount.Decimal().DivRound(x.Rate.Decimal(), scale).StringFixed(scale))
 	if err != nil {
 		return amount, currency // The rate is absurd.
