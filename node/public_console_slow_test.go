@@ -31,7 +31,7 @@ var consoleAccess = map[string]string{
 	"manager": `listPartners getPartner putPartner deletePartner listRefusedPostbacks resendPostbacks testPartner importPartners listMappings
 		getMapping putMapping deleteMapping listTokens createToken deleteToken importConversions importCosts importEarnings
 		addConversion correctConversion reviewConversion creditConversion payStatements payStatement reopenStatement listStores
-		getStore listStoreEvents creditOrder retryPostback
+		getStore listStoreLinks listStoreEvents creditOrder retryPostback
 		listPayouts createPayout getPayout getPayoutFile payPayout cancelPayout returnTransfer recordPayment adjustAccount`,
 }
 
