@@ -165,7 +165,10 @@ func checkShopify(t *testing.T, h History) {
 		}
 		d := decode(t, e)
 		id := fmt.Sprint(d["id"])
-		total := d.sum("subtotal_price") + d.sum("total_tip_received") + d.sum("shipping_lines.price") + d.sum("original_total_duties_set.shop_money.amount")
+		total := d.sum("subtotal_price") + d.sum("total_tip_received") + d.sum("shipping_lines.price")
+		if d["duties_included"] != true {
+			total += d.sum("original_total_duties_set.shop_money.amount")
+		}
 		if d["taxes_included"] == false {
 			total += d.sum("total_tax")
 		}
@@ -181,8 +184,25 @@ func checkShopify(t *testing.T, h History) {
 	checkRevenue(t, h, money)
 }
 
+// inStoreCurrency converts minor units of a WooCommerce order's currency, if the order has an exchange rate.
+func (d document) inStoreCurrency(amount int64, h History) int64 {
+	list, _ := d["meta_data"].([]any)
+	for _, element := range list {
+		if meta := element.(map[string]any); meta["key"] == "_wcpay_multi_currency_order_exchange_rate" {
+			unit := int64(1)
+			for _, o := range h.Orders {
+				_, decimals, _ := strings.Cut(o.Revenue, ".")
+				unit = max(unit, minor("1"+strings.Repeat("0", len(decimals))))
+			}
+			return amount * unit / minor(meta["value"])
+		}
+	}
+	return amount
+}
+
 func checkWooCommerce(t *testing.T, h History) {
 	money := map[string]int64{}
+	deposits := map[string]string{} // the order whose balance each later payment pays
 	for _, e := range h.Events {
 		if e.Topic == "order.deleted" {
 			continue
@@ -192,10 +212,16 @@ func checkWooCommerce(t *testing.T, h History) {
 		total := d.sum("line_items.total") + d.sum("fee_lines.total") + d.sum("shipping_total") + tax
 		equal(t, e, "total_tax", d.sum("total_tax"), tax)
 		equal(t, e, "total", d.sum("total"), total-d.sum("gift_cards.amount"))
-		money[fmt.Sprint(d["id"])] = total + d.sum("refunds.total")
+		money[fmt.Sprint(d["id"])] = d.inStoreCurrency(total+d.sum("refunds.total"), h)
+		if d["created_via"] == "wc_deposits" {
+			deposits[fmt.Sprint(d["id"])] = fmt.Sprint(d["parent_id"])
+		}
 		if d["status"] == "refunded" && d.sum("parent_id") == 0 {
 			equal(t, e, "the sum of the refunds", -d.sum("refunds.total"), total)
 		}
+	}
+	for payment, order := range deposits {
+		money[order] += money[payment]
 	}
 	checkRevenue(t, h, money)
 }
