@@ -23,10 +23,16 @@ func parseCurrency(text string) (string, error) {
 	return currency, nil
 }
 
+// maxAmountLength is far below the length that stored amounts can have.
+const maxAmountLength = 18
+
 // parseAmount parses the fields amount and currency of a request.
 func parseAmount(text, currencyText string) (amount money.Decimal, currency string, err error) {
 	if currency, err = parseCurrency(currencyText); err != nil {
 		return amount, "", err
+	}
+	if len(text) > maxAmountLength {
+		return amount, "", api.NewProblem(api.KindInvalid, "amount: is %q, want at most %d characters", api.Clip(text), maxAmountLength).At("amount", api.Clip(text))
 	}
 	digits := int32(commission.MinorDigits(currency))
 	amount, ok := money.ParseDecimal(text)

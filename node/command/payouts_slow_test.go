@@ -91,6 +91,8 @@ func TestAccountFollowsTheBank(t *testing.T) {
 	n := startShopNode(t)
 	n.call(200, "PUT", "/v1/partners/mia", `{"coupons":["MIA10"],"commission":{"percent":"10"}}`)
 	n.run("accounts", "adjust", "mia", "--amount", "30 EUR", "--note", "Travel").Want(t, exitOK, "30.00 EUR")
+	n.run("accounts", "adjust", "mia", "--amount", strings.Repeat("9", 30)+" EUR", "--note", "Typo").Want(t, exitUsage, "at most 18 characters")
+	n.run("payouts", "create", "bank", "--dry-run").Want(t, exitOK, "no account for these partners")
 	var p salesapi.Payout
 	for week := range 3 {
 		n.placeOrder("shop", int64(week+1), "MIA10")
@@ -108,6 +110,8 @@ func TestAccountFollowsTheBank(t *testing.T) {
 	if got := list.Total.Sales; got != 3 {
 		t.Errorf("the month has %d sales, want 3", got)
 	}
+	// A monthly script must not record what is left of a month that payouts pay.
+	n.run("statements", "pay", "--month", list.Month, "--yes").Want(t, exitFailure, "other than those that payouts pay")
 	n.run("accounts", "pay", "mia", "--amount", "40 EUR").Want(t, exitOK, "-10.00 EUR")
 	n.run("statements", "mia").Want(t, exitOK, "closing balance: -10.00 EUR", "Travel")
 	n.run("changes", "--what", "account").Want(t, exitOK, "returned transfer of -30.00 EUR", "bonus of 30.00 EUR")

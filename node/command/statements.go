@@ -271,7 +271,7 @@ To take back a mistake, use turnout statements reopen.`,
 			}
 			switch {
 			case len(due) == 0:
-				return fmt.Errorf("no statement for %s is open and has lines, other than those in pending payouts; nothing was changed", pay.Month)
+				return fmt.Errorf("no statement for %s is open and has lines, other than those that payouts pay; nothing was changed", pay.Month)
 			case amount != "":
 				pay.Payable[args[0]], err = parseAmounts("--amount", amount)
 			case !yes:
@@ -288,8 +288,8 @@ To take back a mistake, use turnout statements reopen.`,
 				return withFlagNames(err)
 			}
 			for _, st := range list.Statements {
-				if pay.Payable[st.Partner] != nil {
-					fmt.Fprintf(cmd.OutOrStdout(), "marked %s as paid for %s: %s\n", st.Month, st.Partner, choose(len(st.Total.Paid) > 0, formatAmounts(st.Total.Paid), "nothing"))
+				if pay.Payable[st.Partner] != nil && st.Payment != nil {
+					fmt.Fprintf(cmd.OutOrStdout(), "marked %s as paid for %s: %s\n", st.Month, st.Partner, choose(len(st.Payment.Amount) > 0, formatAmounts(st.Payment.Amount), "nothing"))
 				}
 			}
 			return nil
@@ -304,7 +304,7 @@ To take back a mistake, use turnout statements reopen.`,
 }
 
 // statementsToPay returns the statement of the partner in args, or else all open statements that have
-// lines and wait for no payout.
+// lines, and that no payout or payment has paid a part of, or is about to.
 func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month string) (due []salesapi.StatementSummary, err error) {
 	path := statementPath(args) + "?consistent=true&month=" + url.QueryEscape(month)
 	if len(args) == 1 {
@@ -315,7 +315,7 @@ func statementsToPay(cmd *cobra.Command, c *client.Client, args []string, month 
 	var list salesapi.StatementList
 	err = c.GetJSON(cmd.Context(), path, &list)
 	for _, st := range list.Statements {
-		if st.Status == salesapi.StatusOpen && st.Total.Lines > 0 && st.PendingPayout == "" {
+		if st.Status == salesapi.StatusOpen && st.Total.Lines > 0 && st.PendingPayout == "" && len(st.Total.Paid) == 0 {
 			due = append(due, st)
 		}
 	}

@@ -69,6 +69,7 @@ var Services = map[string]*Service{
 		Name: Bank, Title: "the bank", DecimalComma: true,
 		header: strings.Fields("partner account_holder account amount currency reference"),
 		row:    bankRow,
+		warn:   bankWarnings,
 	},
 }
 
@@ -104,6 +105,13 @@ const payPalLimit money.Amount = "20000"
 func payPalWarnings(_ *salesapi.Payee, amount money.Decimal, currency string) []string {
 	if currency == "USD" && amount.GreaterThan(payPalLimit.Decimal()) {
 		return []string{"PayPal sends at most 20,000 USD in one transfer, unless it has raised your limit"}
+	}
+	return nil
+}
+
+func bankWarnings(p *salesapi.Payee, _ money.Decimal, _ string) []string {
+	if p.Account == "" {
+		return []string{"The list has no account for these partners, but marking the payout as paid records their payments too"}
 	}
 	return nil
 }

@@ -14,7 +14,8 @@ import (
 type account struct {
 	transfers []Transfer // in the order in which they were recorded
 	payments  map[Month]Payment
-	// credit is the part of the transfers that no paid statement has used. It omits zero amounts.
+	// credit is the part of the transfers that no paid statement has used. It has each currency that was ever sent, even if
+	// nothing is left, because a refund in that currency may be in a later month than its sale.
 	credit Money
 }
 
@@ -35,7 +36,6 @@ func (v view) account(partner string) (a account, err error) {
 		a.payments[monthIn(k[len(prefix):])] = p
 		a.credit.Sub(parseMoney(p.Covered))
 	}
-	a.credit.dropZeros()
 	return a, nil
 }
 

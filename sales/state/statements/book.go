@@ -62,7 +62,9 @@ func Book(tx *module.Tx, s *Sale) (err error) {
 	next.month = months.monthOf(next.Time)
 	transferred := false
 	if len(lines) > 0 {
-		if transferred, err = v.hasTransferSince(s.Partner, lines[0].Time); err != nil {
+		first := lines[0]
+		mayHavePaid := func(t Transfer) bool { return t.Currency == first.CommissionCurrency && !t.At.Before(first.Time) }
+		if transferred, err = v.hasTransfer(s.Partner, mayHavePaid); err != nil {
 			return err
 		}
 	}

@@ -32,13 +32,14 @@ func (v view) restoreOf(st *Statement) (r *Restore, err error) {
 }
 
 // restoreSince returns the latest restore if the partner's statement for m could have had lines by then, and otherwise
-// nil. A month that hadn't begun could have had lines if the months before it were paid early, and a transfer
-// since the restore shows that someone has checked the balance.
+// nil. A month that hadn't begun could have had lines if the months before it were paid early, and a payout
+// that was exported since the restore, with its warning, shows that someone has checked the balance.
 func (v view) restoreSince(partner string, m Month) (r *Restore, err error) {
 	if err := v.getJSON(keyRestore, &r); r == nil || err != nil {
 		return nil, err
 	}
-	if checked, err := v.hasTransferSince(partner, r.RestoredAt); checked || err != nil {
+	exportedSince := func(t Transfer) bool { return !t.ExportedAt.Before(r.RestoredAt) }
+	if checked, err := v.hasTransfer(partner, exportedSince); checked || err != nil {
 		return nil, err
 	}
 	c, err := v.calendar()

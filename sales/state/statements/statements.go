@@ -12,7 +12,7 @@
 //  2. Each line is on exactly one statement.
 //  3. A paid statement has only the lines that were paid, and nothing changes it except [Reopen]. A
 //     line that belongs in a paid month goes to the next month that is open.
-//  4. A partner is in at most one pending [Payout], and can't be paid in another way meanwhile. Marking
+//  4. A partner is in at most one pending [Payout], and no statement can be marked as paid meanwhile. Marking
 //     the payout as paid records exactly its amounts, as a [Transfer] each, and moves no line. A payout
 //     from before [module.LevelAccounts] pays the lines that it has reserved instead.
 //  5. In each currency, what is payable equals the lines that aren't held, minus the payments of

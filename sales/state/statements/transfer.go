@@ -69,10 +69,10 @@ func (v view) addTransfer(tx *module.Tx, partner string, t Transfer) error {
 	return nil // The history has one payment for all currencies; see payItem.
 }
 
-// hasTransferSince reports whether a transfer to the partner was recorded at the given time or later.
-func (v view) hasTransferSince(partner string, since time.Time) (bool, error) {
+// hasTransfer reports whether any transfer to the partner matches.
+func (v view) hasTransfer(partner string, matches func(Transfer) bool) (bool, error) {
 	list, err := v.transfers(partner)
-	return slices.ContainsFunc(list, func(t Transfer) bool { return !t.At.Before(since) }), err
+	return slices.ContainsFunc(list, matches), err
 }
 
 // appendJSON appends the body of a command whose fields can all be encoded as JSON.
