@@ -37,9 +37,9 @@ func (s Stamp) RetentionTime() time.Time { return s.Time.Add(-s.Lag) }
 const (
 	LevelBase     = 1 // links, settings, domains and tokens
 	LevelCluster  = 2 // multiple nodes and their certificates
-	LevelTracking = 3 // click ID keys, bans, click limits and conversions; the first release
-	LevelHistory  = 4 // history, partners and costs; the second release
-	LevelLedger   = 5 // the ledger of sales, copies of click data and erasure orders; the third release
+	LevelTracking = 3 // click ID keys, bans, click limits and conversions; release 0.1.0
+	LevelHistory  = 4 // history, partners and costs; release 0.2.0
+	LevelLedger   = 5 // the ledger of sales, copies of click data and erasure orders; release 0.3.0
 	LevelCredit   = 6 // credit by the time of the click, payouts and Managers; release 0.4.0
 	LevelAccounts = 7 // partners' accounts, and the other additions of release 0.5.0
 
