@@ -68,7 +68,7 @@ func diffResponses(path string, old, current any) (all []responseDiff) {
 			return diffResponses(path, before, after)
 		}
 		// A line of a CSV file or of a printed table may have additional columns at its end.
-		if linePath.MatchString(path) && old != "" && (strings.HasPrefix(cell, old+",") || strings.HasPrefix(cell, old+"  ")) {
+		if linePath.MatchString(path) && old != "" && (strings.HasPrefix(cell, old+",") && !strings.HasPrefix(cell, old+", ") || strings.HasPrefix(cell, old+"  ")) {
 			return nil
 		}
 	}
