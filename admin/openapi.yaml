@@ -4991,7 +4991,14 @@ components:
         choices:
           type: array
           description: Alternative parameters with which to repeat the import, the likeliest first
-          items: {$ref: '#/components/schemas/ImportParameter'}
+          items:
+            type: object
+            additionalProperties: false
+            required: [parameter]
+            properties:
+              parameter: {type: string, description: 'A query parameter of the import, such as `decimal`'}
+              value: {type: string, description: Absent if only the user knows it}
+              field: {type: string, description: 'Only for `column`, whose value is then the name of a column: send `column=FIELD=VALUE`'}
     ImportParameter:
       type: object
       additionalProperties: false
